@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "db/reads.h"
+#include "engine/history_gap.h"
 #include "engine/key_bounds.h"
 
 namespace strata::undo {
@@ -60,7 +61,7 @@ class RevisionReader {
     if (read.reason() == Reason::kCompacted && is_one() && !options_.prefix) {
       selection.skip_gaps = true;
       RETURN_IF_ERROR(Collect(selection));
-      if (!changes_.empty()) read = CheckCreations();
+      if (!changes_.empty()) read = CheckOutsideLosses();
     }
     RETURN_IF_ERROR(WithRemedy(read));
     while (!changes_.empty()) RETURN_IF_ERROR(TakeNewest());
@@ -95,12 +96,22 @@ class RevisionReader {
     return changes.status();
   }
 
-  // In an imported store, the oldest known version of a key looks like its
-  // first, and reverting that would delete the key.
-  Status CheckCreations() const {
+  // Changes with skip_gaps also lists what is left within a loss. Where a
+  // repair is uncertain, that may be only a part of the revision. In an
+  // imported store, the oldest known version of a key looks like its first, and
+  // reverting that would delete the key.
+  Status CheckOutsideLosses() const {
     for (const WatchedChange& change : changes_) {
-      if (change.is_delete || change.kv->version != 1) continue;
-      RETURN_IF_ERROR(db_.Get(change.kv->key, options_.revision - 1).status());
+      const KeyValue& kv = *change.kv;
+      const std::string end = std::string(kv.key) + '\0';
+      ASSIGN_OR_RETURN(
+          const auto gaps,
+          db_.Gaps(
+              {.begin = kv.key, .end = end, .revision = options_.revision}));
+      if (!gaps.empty() && gaps[0].cause == HistoryGap::Cause::kLost)
+        return errors::NotKept(gaps[0]);
+      if (!change.is_delete && kv.version == 1)
+        RETURN_IF_ERROR(db_.Get(kv.key, options_.revision - 1).status());
     }
     return Status::Ok();
   }

@@ -376,8 +376,9 @@ class KeyCopier {
     if (gap.begin >= gap.end) return Status::Ok();
     ASSIGN_OR_RETURN(const auto hole, FindHole(gap));
     if (hole) keys_.holes.push_back(*hole);
-    if (hole || !LostOnlyOneBranch())
-      attempt_->findings.DoubtRevisions(gap.begin.main, gap.last());
+    if (!hole && LostOnlyOneBranch()) return Status::Ok();
+    keys_.doubted.push_back(gap);
+    attempt_->findings.DoubtRevisions(gap.begin.main, gap.last());
     return Status::Ok();
   }
 

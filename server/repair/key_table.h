@@ -11,8 +11,9 @@
 namespace strata::server::repair {
 
 struct CopiedKeys {
-  ChangeRanges gaps = {};   // their rows are from outside the tree
-  ChangeRanges holes = {};  // they visibly lack changes of unknown keys
+  ChangeRanges gaps = {};     // their rows are from outside the tree
+  ChangeRanges holes = {};    // they visibly lack changes of unknown keys
+  ChangeRanges doubted = {};  // they may do so, or have a hole
   // The replay begins after this. If it is not proved, the rows may already
   // have the writes of later entries.
   LogPlace place = {};

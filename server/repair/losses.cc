@@ -145,16 +145,17 @@ keep::Floor Losses::WithTime(Revision revision) const {
   return engine::KeptState(*store_->Pin()->keyspace()).WithTime(revision);
 }
 
-// Returns the loss of all keys, for the holes. A key that has changed in one
-// shows that only with its next version, which may be anywhere.
+// Returns the loss of all keys, for the revisions that may lack changes. A key
+// that has changed in one shows that only with its next version, which may be
+// anywhere.
 StatusOr<std::optional<keep::Loss>> Losses::Hold() {
   std::optional<keep::Loss> loss;
-  if (!keys_.holes.empty()) {
+  if (!keys_.doubted.empty()) {
     hold_to_ = store_->revision();
-    const Revision first =
-        std::max(keys_.holes.front().begin.main, attempt_->state.compacted + 1);
-    const Revision end = std::min(keys_.holes.back().last() + 1, hold_to_);
-    if (first <= keys_.holes.back().last())
+    const Revision first = std::max(keys_.doubted.front().begin.main,
+                                    attempt_->state.compacted + 1);
+    const Revision end = std::min(keys_.doubted.back().last() + 1, hold_to_);
+    if (first <= keys_.doubted.back().last())
       loss = {{}, first, WithTime(first), WithTime(end)};
   }
   if (hold_to_ == Revision()) return loss;
