@@ -110,10 +110,11 @@ class FromArchive(UndoCase):
         selection = "--prefix=app/", "--to-revision", target
         self.fails("differ in key .*namespace", *selection, "--archive", self.url, "--yes")
         store.delete("tenant/app/a")
-        self.fails("Warning: .*namespace", *selection, "--archive", self.url, "--dry-run", status=0)
+        self.fails("is a proxy", *selection, "--archive", self.url, "--yes")
         self.undo(*selection, "--dry-run", "--plan", self.root / "plan")
         self.endpoint = member
         self.fails("Warning: only the cluster ID", "--resume", self.root / "plan", status=5)
+        self.fails("^$", "--all", *selection[1:], "--archive", self.url, "--dry-run", status=0)
 
     def test_two_clusters_in_one_archive_need_a_timeline(self):
         self.serve_archived().put("/app/a", "first")

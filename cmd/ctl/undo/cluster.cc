@@ -36,6 +36,14 @@ StatusOr<etcdserverpb::ResponseHeader> Cluster::Header(const std::string& key) {
   return response.header();
 }
 
+// A proxy, also etcd's, lists itself in place of the members, without an ID.
+bool Cluster::IsProxy() {
+  const auto list = Call<etcdserverpb::MemberListResponse>(
+      *context_, "/etcdserverpb.Cluster/MemberList",
+      etcdserverpb::MemberListRequest(), {.is_read = true});
+  return list.ok() && (list->members().empty() || list->members(0).id() == 0);
+}
+
 StatusOr<int64_t> Cluster::VisitEvents(
     const std::vector<std::string>& keys, int64_t from, int64_t until,
     const std::function<void(const mvccpb::Event&)>& visit) {

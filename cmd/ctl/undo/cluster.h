@@ -27,6 +27,8 @@ class Cluster {
 
   // The cluster's ID and revision. The user must be allowed to read `key`.
   StatusOr<etcdserverpb::ResponseHeader> Header(const std::string& key);
+  // Whether the endpoint is a gRPC proxy, which may hide a namespace.
+  bool IsProxy();
 
   // These two watch single keys, because on etcd Db::Changes watches all, which
   // the user may not be allowed to. They do not see kept history.

@@ -118,8 +118,7 @@ StatusOr<bool> MatchFingerprint(const std::string& fingerprint,
 Status CheckSameHistory(const KeyValue* archived, const KeyValue* live,
                         Revision revision) {
   if (live == nullptr || live->create_revision > revision) return Status::Ok();
-  if (archived != nullptr &&
-      archived->create_revision == live->create_revision &&
+  if (IsSameLife(archived, live) &&
       (live->mod_revision > revision ||
        (archived->mod_revision == live->mod_revision &&
         archived->value == live->value))) {
@@ -143,7 +142,7 @@ StatusOr<bool> CheckSampleOfHistory(State archived, State live) {
     RETURN_IF_ERROR(past.status());
     RETURN_IF_ERROR(
         CheckSameHistory(strata::undo::OrNull(*past), &kv, archived.revision));
-    matched |= past->has_value();
+    matched |= IsSameLife(strata::undo::OrNull(*past), &kv);
   }
   if (keys.status().code() != Code::kPermissionDenied)
     RETURN_IF_ERROR(keys.status());

@@ -23,12 +23,18 @@ StatusOr<std::string> TakeFingerprint(const Db& cluster, int64_t revision,
 StatusOr<bool> MatchFingerprint(const std::string& fingerprint,
                                 const Db& cluster, int64_t revision);
 
+// Whether both exist, and one put has created them.
+inline bool IsSameLife(const KeyValue* archived, const KeyValue* live) {
+  return archived != nullptr && live != nullptr &&
+         archived->create_revision == live->create_revision;
+}
+
 // A key that has existed since `revision` must be in the archive, and the same
 // unless it has changed; otherwise Reason::kForeignHistory. Either may be null.
 Status CheckSameHistory(const KeyValue* archived, const KeyValue* live,
                         Revision revision);
 // The same for the first keys of the cluster, if the user may read them.
-// Returns whether the archive has any of them.
+// Returns whether IsSameLife holds for one of them.
 StatusOr<bool> CheckSampleOfHistory(State archived, State live);
 
 }  // namespace strata::ctl::undo

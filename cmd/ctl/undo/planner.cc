@@ -43,12 +43,8 @@ class Planner {
     Status status = FindTarget();
     if (status.ok()) status = GoBeforeUninstall();
     if (status.ok()) status = Compare(&order);
+    if (status.ok()) status = CheckNoNamespace();
     RETURN_IF_ERROR(Explained(status));
-    if (checks_history() && !shares_keys_) {
-      header_.warnings.emplace_back(
-          "no current key was found in the archive. If --endpoints is a proxy "
-          "with a namespace, this plan is wrong: ask a member, with full keys");
-    }
     archive_.reset();
     RETURN_IF_ERROR(progress_("ordering the changes"));
     return Plan::Create(world_.env, request_.path, std::move(header_),
@@ -245,7 +241,7 @@ class Planner {
           intent::IsKubernetesObject(selection.root, either.key, either.value);
       if (checks_history())
         RETURN_IF_ERROR(CheckSameHistory(before, after, past().revision));
-      shares_keys_ |= before != nullptr && after != nullptr;
+      shares_keys_ |= IsSameLife(before, after);
       return true;
     };
     const auto add = [&](Change change) {
@@ -285,6 +281,17 @@ class Planner {
       header_.warnings.push_back(std::move(warning));
     }
     return Status::Ok();
+  }
+
+  // Behind a namespace, the keys have other names than in the archive, and the
+  // plan would delete them.
+  Status CheckNoNamespace() {
+    if (!checks_history() || shares_keys_ || !cluster_.IsProxy())
+      return Status::Ok();
+    return FailedPreconditionError(
+               "--endpoints is a proxy, and none of its keys was found in the "
+               "archive")
+        .WithReason(Reason::kForeignHistory);
   }
 
   // One typo among several names.
@@ -363,7 +370,7 @@ class Planner {
   const Progress& progress_;
   PlanHeader header_;
   std::unique_ptr<Db> archive_;
-  bool shares_keys_ = false;  // the archive has a key that the cluster has
+  bool shares_keys_ = false;  // IsSameLife holds for some key
 };
 
 }  // namespace
