@@ -17,6 +17,13 @@ namespace keep = engine::keep;
 constexpr std::string_view kLostInExport =
     "\xff lost before an export 51c7e0a98b24d63f";
 
+// Lists of changes hide this key.
+void AddHiddenChange(TxnRequest* txn) {
+  txn->success.emplace_back(PutRequest{.key = engine::kPurgeKey});
+  txn->success.emplace_back(
+      DeleteRangeRequest{.range = {.key = engine::kPurgeKey}});
+}
+
 }  // namespace
 
 StatusOr<std::unique_ptr<engine::Backend>> HistoryBuilder::OpenFile() const {
@@ -68,18 +75,25 @@ Status HistoryBuilder::Add(std::span<const HistoryLine> lines) {
   for (const HistoryLine& line : lines) {
     if (line.kind == kGap) EndLosses(line, &ended, &txn);
   }
-  // Lists of changes hide this key. It gives a gap a revision to end at, and
-  // shows a revert that a compacted revision has more changes than it lists.
+  // It shows a revert that the revision has more changes than are listed.
   const bool is_partial =
       std::ranges::count(lines, kPartial, &HistoryLine::kind) > 0;
-  if (is_partial) last_partial_ = store_->revision() + 1;
-  if (txn.success.empty() || is_partial) {
-    txn.success.emplace_back(PutRequest{.key = engine::kPurgeKey});
-    txn.success.emplace_back(
-        DeleteRangeRequest{.range = {.key = engine::kPurgeKey}});
+  const Revision revision = store_->revision() + 1;
+  if (is_partial) {
+    last_partial_ = revision;
+    AddHiddenChange(&txn);
   }
   store_->SetStamp(stamp);
   ASSIGN_OR_RETURN(const TxnResult result, store_->Txn(txn));
+  // A gap needs a revision to end at, and a delete of a lost key makes none.
+  if (store_->revision() < revision &&
+      std::ranges::count(lines, kGap, &HistoryLine::kind) > 0) {
+    TxnRequest filler;
+    AddHiddenChange(&filler);
+    RETURN_IF_ERROR(store_.EndEntry());
+    store_->SetStamp(stamp);
+    RETURN_IF_ERROR(store_->Txn(filler).status());
+  }
   RETURN_IF_ERROR(store_.EndEntry());
   for (const auto& response : result.responses) {
     const auto* const erased = std::get_if<DeleteRangeResult>(&response);

@@ -1,5 +1,6 @@
 #include "engine/store/scratch_store.h"
 
+#include <chrono>
 #include <future>
 #include <utility>
 
@@ -9,12 +10,20 @@ namespace {
 constexpr uint64_t kScratchUnflushedBytes = 32 << 20;
 constexpr uint64_t kScratchIndexBytes = 64 << 20;
 
+constexpr std::chrono::seconds kFullDiskPatience{10};
+
+// On a full disk the store tries again for ever, but a tool must end.
 template <typename Start>
-Status AwaitDone(const Start& start) {
+Status AwaitDone(Env* env, const std::string& directory, const Start& start) {
   // Shared, because the callback may still be returning when this has.
   const auto result = std::make_shared<std::promise<Status>>();
   std::future<Status> done = result->get_future();
   start([result](Status status) { result->set_value(std::move(status)); });
+  while (done.wait_for(kFullDiskPatience) != std::future_status::ready) {
+    ASSIGN_OR_RETURN(const uint64_t free, env->FreeBytes(directory));
+    if (free < kScratchUnflushedBytes)
+      return ResourceExhaustedError("the disk is too full for the new store");
+  }
   return done.get();
 }
 
@@ -54,19 +63,19 @@ Status ScratchStore::EndEntry() {
 
 Status ScratchStore::FlushIfFull() {
   if (store_->memtable_bytes() <= kScratchUnflushedBytes) return Status::Ok();
-  return AwaitDone([this](const auto& done) { store_->Flush(done); });
+  return AwaitDone(env_, directory_,
+                   [this](const auto& done) { store_->Flush(done); });
 }
 
 Status ScratchStore::AwaitCompactions() {
-  RETURN_IF_ERROR(AwaitDone([this](const auto& done) { store_->Flush(done); }));
-  // One wait is limited, but a large compaction ends unless the disk is full.
+  RETURN_IF_ERROR(AwaitDone(env_, directory_,
+                            [this](const auto& done) { store_->Flush(done); }));
+  // One wait is limited, but a large compaction ends.
   for (;;) {
-    Status status =
-        AwaitDone([this](const auto& done) { store_->AfterCompactions(done); });
+    Status status = AwaitDone(env_, directory_, [this](const auto& done) {
+      store_->AfterCompactions(done);
+    });
     if (status.code() != Code::kUnavailable) return status;
-    ASSIGN_OR_RETURN(const uint64_t free, env_->FreeBytes(directory_));
-    if (free < kScratchUnflushedBytes)
-      return ResourceExhaustedError("the disk is too full for the history");
   }
 }
 

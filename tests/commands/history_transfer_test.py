@@ -117,6 +117,23 @@ class TransferTest(unittest.TestCase):
                 done = run(STRATAUTL, "db", "get", key, store, "--at", f"2023-11-14T22:13:{second}Z")
                 self.assertEqual((done.stdout[2:-1], "were lost" in done.stderr), (value or "", value is None))
 
+    def test_a_gap_that_ends_with_the_delete_of_a_lost_key_keeps_its_end(self) -> None:
+        end = {"revision": 3, "time": "2024-01-03T00:00:00Z"}
+        lines = [{"strata_history": 1}, {"revision": 2, "time": "2024-01-01T00:00:00Z", "key": "z", "value": "1"},
+                 {**end, "key": "k", "deleted": True}, {**end, "gap_begin": "k", "gap_end": "l"}, {"changes": 2}]
+        copy = self.load("".join(json.dumps(line) + "\n" for line in lines))
+        self.assertIn("were lost", run(STRATAUTL, "db", "get", "k", copy, "--at", "2024-01-02T00:00:00Z").stderr)
+
+    def test_a_revision_that_may_have_lost_its_last_change_is_not_reverted(self) -> None:
+        changes = [("a", "1", 2), ("b", "1", 2), ("z", "1", 3), ("a", "2", 4), ("b", "SPOIL", 4), ("z", "2", 5)]
+        damaged = self.load(HEADER + "".join(f"{key},{value * 5000},{1700000000 + second},ann,\n"
+                                             for key, value, second in changes))
+        file, repaired = damaged / "member/snap/db", damaged.with_name("repaired")
+        file.write_bytes(file.read_bytes().replace(b"SPOIL", b"spoil"))
+        self.assertEqual(run(STRATAUTL, "db", "repair", "--data-dir", damaged, "--to", repaired).returncode, 7)
+        for store in repaired, self.load(self.export(repaired)):
+            self.assertIn("lost", run(STRATAUTL, "db", "revert", "4", "--dry-run", store).stderr)
+
     def test_a_key_may_be_unknown_right_after_its_delete(self) -> None:
         def line(revision: int, **fields: Any) -> str:
             return json.dumps({"revision": revision, "time": f"2024-01-01T00:00:0{revision}Z", **fields}) + "\n"
@@ -167,6 +184,20 @@ class TransferTest(unittest.TestCase):
         self.assertEqual(expiring, rows[0] | {"revision": 5, "time": expiring["time"]})
         self.load("\n".join(lines[:-1]), error="incomplete")
         self.load("\n".join(lines[:2] + lines[3:]), error="line 4: .* the file has 2")
+
+    def test_an_import_ends_when_the_disk_is_full(self) -> None:
+        unshare = ["unshare", "--user", "--map-root-user", "--mount"]
+        if subprocess.run([*unshare, "true"], check=False).returncode != 0:
+            self.skipTest("this user cannot mount a file system")
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        values = (random.Random(seed).randbytes(1000).hex() for seed in range(1000))
+        lines = [{"strata_history": 1}, *({"revision": at, "key": "k", "value": value}
+                                          for at, value in enumerate(values, 2)),
+                 {"revision": 1002, "gap_begin": "k", "gap_end": "l"}, {"changes": 1000}]
+        done = subprocess.run([*unshare, "sh", "-c", 'mount -t tmpfs -o size=1m none "$0" && exec "$@"', folder,
+                               STRATAUTL, "db", "import", "--history", "-", f"{folder}/store"], timeout=300,
+                              input="\n".join(map(json.dumps, lines)), text=True, capture_output=True, check=False)
+        self.assertRegex(done.stderr, "disk is too full|No space left")
 
     def test_a_doubtful_table_creates_no_store(self) -> None:
         for table, error in ((HEADER + "a,1,1700000001,,\nb,1,1700000000,,\n", "line 3: .* out of order"),
