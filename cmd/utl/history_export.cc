@@ -312,7 +312,7 @@ class HistoryExport {
   }
 
   // A version whose lease has ended expires now, so that no undo in the copy
-  // brings it back for good.
+  // brings it back permanently.
   StatusOr<std::optional<Timestamp>> DeadlineOf(const WatchedChange& put) {
     if (put.kv->lease == LeaseId()) return put.deadline;
     StatusOr<Timestamp> end = leases_.Of(put.kv->lease);

@@ -12,7 +12,7 @@ constexpr uint64_t kScratchIndexBytes = 64 << 20;
 
 constexpr std::chrono::seconds kFullDiskPatience{10};
 
-// On a full disk the store tries again for ever, but a tool must end.
+// On a full disk the store retries without a limit, but a tool must end.
 template <typename Start>
 Status AwaitDone(Env* env, const std::string& directory, const Start& start) {
   // Shared, because the callback may still be returning when this has.
