@@ -27,10 +27,9 @@ constexpr size_t kPieceBytes = 768;
 constexpr size_t kVectorBytes = 32;
 constexpr size_t kRoundBytes = 4 * kVectorBytes;
 
-// Modulo Castagnoli's polynomial. The highest bit is x^0.
-constexpr uint32_t PowerOfX(int exponent) {
+// Times `power`, modulo Castagnoli's polynomial. The highest bit is x^0.
+constexpr uint32_t PowerOfX(int exponent, uint32_t power = uint32_t{1} << 31) {
   constexpr uint32_t kPolynomial = 0x82f63b78;
-  uint32_t power = uint32_t{1} << 31;
   for (; exponent > 0; --exponent) {
     power = power >> 1 ^ (kPolynomial & -(power & 1));
   }
@@ -121,7 +120,79 @@ STRATA_FOLD_TARGET uint32_t CopyAndFold(uint32_t crc, const char* from,
       _mm_crc32_u64(_mm_crc32_u64(0, last[0]), last[1]));
 }
 
+// Without that multiplication, the CRC instruction sums three lanes at once,
+// because each of its results takes three cycles. Two multiplications then move
+// the sums of the first lanes to the end of the last.
+#define STRATA_LANES_TARGET __attribute__((target("pclmul,sse4.2")))
+
+constexpr size_t kWordBytes = 8;
+constexpr size_t kMinLanesBytes = 96;
+
+// By the distance in words.
+constexpr auto kLaneFactors = [] {
+  std::array<uint32_t, 2 * (2 * kPieceBytes / 3) / kWordBytes + 1> factors{};
+  factors[0] = PowerOfX(-33);
+  for (size_t words = 1; words < factors.size(); ++words) {
+    factors[words] = PowerOfX(8 * kWordBytes, factors[words - 1]);
+  }
+  return factors;
+}();
+
+inline uint64_t CopyWord(const char* from, char* to) {
+  uint64_t word = LoadLittle64(from);
+  asm("" : "+r"(word));  // so that the compiler cannot load it twice
+  StoreLittle64(to, word);
+  return word;
+}
+
+STRATA_LANES_TARGET inline __m128i Advance(uint64_t sum, size_t bytes) {
+  return _mm_clmulepi64_si128(
+      _mm_cvtsi64_si128(static_cast<int64_t>(sum)),
+      _mm_cvtsi64_si128(kLaneFactors[bytes / kWordBytes]), 0);
+}
+
+// Rows differ in size, so it has no branch but its loop: one to eight bytes and
+// up to two words go first, and leave three equal lanes. A byte that is copied
+// twice is summed the second time.
+// REQUIRES: kMinLanesBytes <= size <= 2 * kPieceBytes
+STRATA_LANES_TARGET uint32_t CopyInLanes(uint32_t crc, const char* from,
+                                         size_t size, char* to) {
+  const size_t odd = (size - 1) % kWordBytes + 1;
+  const size_t lane = (size - odd) / (3 * kWordBytes) * kWordBytes;
+  const size_t head = size - 3 * lane;
+  const uint64_t start = ~crc;
+  std::array<uint64_t, 3> sums;
+  sums[0] = _mm_crc32_u64(0, (CopyWord(from, to) ^ start) << (64 - 8 * odd)) ^
+            start >> 8 >> (8 * odd - 8);
+  sums[1] = _mm_crc32_u64(sums[0], CopyWord(from + odd, to + odd));
+  sums[2] = _mm_crc32_u64(
+      sums[1], CopyWord(from + odd + kWordBytes, to + odd + kWordBytes));
+
+  uint64_t first = sums[(head - odd) / kWordBytes], second = 0, third = 0;
+  from += head;
+  to += head;
+  for (const char* const end = from + lane; from != end;
+       from += kWordBytes, to += kWordBytes) {
+    first = _mm_crc32_u64(first, CopyWord(from, to));
+    second = _mm_crc32_u64(second, CopyWord(from + lane, to + lane));
+    third = _mm_crc32_u64(third, CopyWord(from + 2 * lane, to + 2 * lane));
+  }
+  const __m128i moved = Advance(first, 2 * lane) ^ Advance(second, lane);
+  return ~static_cast<uint32_t>(_mm_crc32_u64(0, moved[0]) ^ third);
+}
+
 #endif
+
+inline uint32_t CopyPiece(uint32_t crc, const char* from, size_t size,
+                          char* to) {
+#if defined(__x86_64__)
+  if (size >= kMinLanesBytes && __builtin_cpu_supports("pclmul") &&
+      __builtin_cpu_supports("sse4.2")) {
+    return CopyInLanes(crc, from, size, to);
+  }
+#endif
+  return CopyAndExtend(crc, from, size, to);
+}
 
 }  // namespace
 
@@ -135,7 +206,7 @@ uint32_t CopyInPiecesAndExtend(uint32_t crc, const char* from, size_t size,
     }
     // Hides the bound from gcc, which would use `rep movs` in place of memcpy.
     asm("" : "+r"(bytes));
-    crc = CopyAndExtend(crc, from + at, bytes, to + at);
+    crc = CopyPiece(crc, from + at, bytes, to + at);
     at += bytes;
   }
   return crc;
