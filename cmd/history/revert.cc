@@ -91,10 +91,13 @@ void AddRevertFlags(RevertArguments* arguments, line::Flags* flags) {
   const auto add_text = [flags](const char* name,
                                 std::optional<std::string>* text,
                                 const char* help) {
-    flags->AddCustom(
-        name, "", help,
-        line::Store(text, [](const std::string& word) { return word; }),
-        line::Kind::kText);
+    const auto select = [text](const std::string& word) {
+      if (text->has_value() && **text != word)
+        return InvalidArgumentError("a revert takes it only once");
+      *text = word;
+      return Status::Ok();
+    };
+    flags->AddCustom(name, "", help, select, line::Kind::kText);
   };
   flags->Group("Which changes");
   add_text("made-by", &arguments->made_by,
@@ -134,8 +137,7 @@ std::string RevertProblem(const RevertArguments& arguments, Format format) {
   }
   // In `history`, --by selects. Taken so here, it would revert everybody's
   // work.
-  if (!arguments.by.empty() && arguments.since.given() &&
-      !arguments.until.given() && !arguments.made_by && !arguments.user) {
+  if (!arguments.by.empty() && arguments.selects_everybody()) {
     return "--by names the author of the revert; pass --made-by to select "
            "whose changes to revert, or add --until now for everybody's";
   }

@@ -30,6 +30,9 @@ struct RevertArguments {
   ValueArguments values = {};
 
   bool selects_span() const { return made_by || user || since.given(); }
+  bool selects_everybody() const {
+    return since.given() && !until.given() && !made_by && !user;
+  }
 };
 
 // For the help.

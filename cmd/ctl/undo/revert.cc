@@ -29,6 +29,13 @@ line::Outcome RevertOnCluster(Context& context,
           ? "revert takes one revision; for several, pass --since and --until"
           : history::RevertProblem(*arguments, screen.format);
   if (!problem.empty()) return line::Outcome::BadArguments(problem);
+  // After the word `history`, --user selects too.
+  if (arguments->selects_everybody() &&
+      context.connection_arguments.find(" --user ") != std::string::npos) {
+    return line::Outcome::BadArguments(
+        "--user is your login; pass --author to select whose changes to "
+        "revert, or add --until now for everybody's");
+  }
   arguments->connection = context.connection_arguments;
   ASSIGN_OR_RETURN(Db* const db, context.db());
   return history::RunRevert(db, *arguments, screen, context.in);
