@@ -50,6 +50,13 @@ class Attempt {
     read_keys_.emplace(key, mod_revision);
   }
 
+  // A revert puts the value that `key` had at `past`.
+  void NoteRestored(std::string key, Revision past) {
+    restored_.emplace_back(std::move(key), past);
+  }
+  // Whether such a value has been purged since. It is defined with Db::Revert.
+  StatusOr<bool> RestoresPurged() const;
+
   Revision revision() const { return revision_; }  // 0 before the first read
   bool outdated() const { return outdated_; }
   bool needs_commit() const { return write_count() > 0 || !required_.empty(); }
@@ -100,6 +107,7 @@ class Attempt {
   std::vector<std::pair<KeyBounds, int64_t>> counted_;
   std::vector<LockSpans::Span> cleared_;  // each must keep its kind
   std::vector<Requirement> required_;
+  std::vector<std::pair<std::string, Revision>> restored_;
 
   // A put is newer than any deleted range that contains its key. A deleted key
   // is in neither.

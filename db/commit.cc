@@ -69,6 +69,8 @@ bool AllowsOperations(Db* db, size_t count) {
 }
 
 StatusOr<std::optional<WriteResult>> CommitAttempt(Db* db, Attempt* attempt) {
+  ASSIGN_OR_RETURN(const bool purged, attempt->RestoresPurged());
+  if (purged) return std::optional<WriteResult>();
   ASSIGN_OR_RETURN(const TxnResult result, SendAttempt(db, attempt));
   if (result.succeeded)
     return std::optional(

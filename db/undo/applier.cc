@@ -14,6 +14,7 @@
 #include "base/host/threads.h"
 #include "base/limits.h"
 #include "db/undo/key_rules.h"
+#include "db/undo/purge_check.h"
 
 namespace strata::undo {
 namespace {
@@ -119,6 +120,7 @@ class Applier {
       RETURN_IF_ERROR(CheckHistory(batch));
       in_doubt_ = false;
     }
+    if (options_.past != Revision()) RETURN_IF_ERROR(CheckPurges(batch));
     if (options_.deletes_depend) HoldBackDeletes(batch);
     const TxnRequest request = GuardedTxn(batch, SystemWallNow());
     if (request.success.empty()) return Commit(batch);
@@ -171,6 +173,22 @@ class Applier {
       ASSIGN_OR_RETURN(write.fate, CurrentFate(&db_, write.change));
       if (write.fate != Fate::kConflict) continue;
       ASSIGN_OR_RETURN(write.fate, job_.Reconsider(&write.change));
+    }
+    return Status::Ok();
+  }
+
+  // A mere compaction must not cost a call for each key, so this leaves out the
+  // servers that cannot tell whether they have had a purge.
+  Status CheckPurges(Batch batch) {
+    const StatusOr<Revision> purged = db_.PurgedRevision();
+    if (!purged.ok() || *purged == Revision()) return Status::Ok();
+    PurgeCheck purges(&db_, options_.planned);
+    for (Write& write : batch) {
+      if (!write.pending() || !IsPut(write.change.action)) continue;
+      Status known = purges.Check(write.change.key, options_.past);
+      if (known.ok()) continue;
+      if (known.code() != Code::kAborted) return known;
+      write.fate = Fate::kConflict;
     }
     return Status::Ok();
   }

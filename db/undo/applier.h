@@ -42,6 +42,10 @@ struct ApplyOptions {
   Checkpoint checkpoint = {};
   // After a key was not written, none is deleted: that key may refer to it.
   bool deletes_depend = false;
+  // For a PurgeCheck before each transaction. 0 if the values are not from the
+  // store's own past.
+  Revision past = {};
+  Revision planned = {};
 
   // The rest is for a plan that outlasts errors and crashes.
   bool resumed = false;  // the first transaction may have been applied already

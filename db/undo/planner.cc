@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "base/text.h"
 #include "db/diff.h"
 #include "db/gaps.h"
 #include "db/key_intervals.h"
@@ -121,26 +120,6 @@ StatusOr<std::vector<KeyBounds>> PlanChanges(
     if (!keys.empty()) RETURN_IF_ERROR(planner.AddRange(keys));
   }
   return planner.Finish();
-}
-
-Status PurgeCheck::Check(const std::string& key) {
-  if (!compacted_)
-    compacted_ = !api::CheckReadable(db_, key, present_ - 1).ok();
-  if (!*compacted_) return Status::Ok();
-  const auto past = db_.Get(key, past_);
-  bool purged = past.ok() && !past->has_value();
-  if (past.status().reason() == Reason::kCompacted) {
-    ASSIGN_OR_RETURN(const auto gaps,
-                     api::GapsAt(db_, past_)({key, KeyAfter(key)}));
-    purged = !gaps.empty() && gaps[0].cause == HistoryGap::Cause::kPurged;
-  } else {
-    RETURN_IF_ERROR(past.status());
-  }
-  if (!purged) return Status::Ok();
-  return Status(
-      Code::kAborted,
-      QuotedShort(key) +
-          " has been purged since the plan was made, and nothing was written");
 }
 
 }  // namespace strata::undo

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -40,23 +39,6 @@ struct Comparison {
 StatusOr<std::vector<KeyBounds>> PlanChanges(
     const Comparison& states, std::span<const KeyBounds> ranges,
     const std::function<Status(Change)>& add);
-
-// Notices a purge while a plan of one store waited for its confirmation.
-class PurgeCheck {
- public:
-  // The revisions are those of the Comparison.
-  PurgeCheck(Db* db, Revision past, Revision present)
-      : db_(*db), past_(past), present_(present) {}
-
-  // Takes each key that the plan puts. Aborted if its past value was purged.
-  Status Check(const std::string& key);
-
- private:
-  Db& db_;
-  const Revision past_;
-  const Revision present_;
-  std::optional<bool> compacted_;  // since the plan, as any purge would have
-};
 
 }  // namespace strata::undo
 

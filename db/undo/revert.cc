@@ -15,6 +15,7 @@
 #include "db/attempt.h"
 #include "db/undo/key_rules.h"
 #include "db/undo/limits.h"
+#include "db/undo/purge_check.h"
 #include "db/undo/revisions.h"
 #include "engine/errors.h"
 
@@ -108,6 +109,14 @@ class Reversal {
       // A deadline that has passed since the plan ends the key immediately.
       txn_.Put(
           ChangeView::Of(change).ToPut(std::min(now, change.deadline - 1)));
+    }
+  }
+
+  // For a transaction that may stay open for long.
+  void NoteRestored() {
+    for (const Change& change : changes_) {
+      if (!IsPut(change.action)) continue;
+      api::AttemptOf(txn_).NoteRestored(change.key, keys_.at(change.key).as_of);
     }
   }
 
@@ -280,6 +289,7 @@ StatusOr<RevertResult> Reverse(Db* db, Transaction& txn,
   RETURN_IF_ERROR(reversal.Plan(revisions));
   if (writes) {
     reversal.Buffer();
+    reversal.NoteRestored();
   } else {
     RETURN_IF_ERROR(reversal.CheckSize());
   }
@@ -396,6 +406,16 @@ StatusOr<RevertResult> api::Attempt::Revert(Transaction& txn,
   }
   return undo::Reverse(db_, txn, revisions, options, undo::ValueRules(),
                        !options.dry_run);
+}
+
+StatusOr<bool> api::Attempt::RestoresPurged() const {
+  undo::PurgeCheck purges(db_, revision_);
+  for (const auto& [key, past] : restored_) {
+    const Status known = purges.Check(key, past);
+    if (known.code() == Code::kAborted) return true;
+    RETURN_IF_ERROR(known);
+  }
+  return false;
 }
 
 std::string RevertConflict::ToString() const {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "db/gaps.h"
 #include "db/reads.h"
 #include "engine/history_gap.h"
 #include "engine/key_bounds.h"
@@ -65,7 +66,8 @@ class RevisionReader {
     }
     RETURN_IF_ERROR(WithRemedy(read));
     while (!changes_.empty()) RETURN_IF_ERROR(TakeNewest());
-    if (!options_.prefix) RETURN_IF_ERROR(CheckWhole());
+    if (!unproven_.empty())
+      RETURN_IF_ERROR(options_.prefix ? CheckPurgedKeys() : CheckWhole());
     if (!is_one() || !revisions_.empty()) return std::move(revisions_);
     return NotFoundError(
         "revision " + std::to_string(options_.revision.value()) +
@@ -137,7 +139,7 @@ class RevisionReader {
     const auto first = std::ranges::partition_point(
         changes_, [&](const auto& c) { return c.kv->mod_revision < revision; });
     if (!last.ends_revision || last.sequence != changes_.end() - first)
-      unproven_ = revision;
+      unproven_.push_back(revision);
     std::stable_sort(first, changes_.end(), [](const auto& a, const auto& b) {
       return a.kv->key < b.kv->key;
     });
@@ -163,21 +165,62 @@ class RevisionReader {
 
   // A purge compacts, so a revision that is not compacted is whole.
   Status CheckWhole() const {
-    if (unproven_ == Revision()) return Status::Ok();
-    Status recent = api::CheckReadable(db_, kZeroKey, unproven_ - 1);
+    Status recent = api::CheckReadable(db_, kZeroKey, unproven_.back() - 1);
     if (recent.reason() != Reason::kCompacted) return recent;
     return UnknownPast(
-        unproven_,
+        unproven_.back(),
         "it may also have changed keys that no rule has kept, or that were "
         "purged; pass a prefix, even an empty one, to revert the known part "
         "under it");
+  }
+
+  // Changes skips the past of a purged key. Say a revision has moved money from
+  // acct/ann to acct/bob, and bob's past is purged: its known part under acct/
+  // would give ann the money back, and leave it with bob too.
+  Status CheckPurgedKeys() const {
+    const StatusOr<Revision> purged = db_.PurgedRevision();
+    if (purged.ok() && *purged < unproven_.back()) return Status::Ok();
+    HistoryGap latest;
+    RETURN_IF_ERROR(api::ForEachPart(
+        api::GapsAt(db_, unproven_.back()),
+        KeyBounds::Of(IteratorOptions{.prefix = *options_.prefix}), nullptr,
+        [&latest](const HistoryGap& gap) {
+          if (gap.cause == HistoryGap::Cause::kPurged &&
+              gap.oldest_revision > latest.oldest_revision)
+            latest = gap;
+          return Status::Ok();
+        }));
+    for (const Revision revision : unproven_) {
+      if (revision >= latest.oldest_revision ||
+          (purged.ok() && revision > *purged) || IsWholeAmongAllKeys(revision))
+        continue;
+      return UnknownPast(
+          revision, "it may also have changed " + QuotedShort(latest.begin) +
+                        ", whose past was purged; pass a prefix without "
+                        "that key, or use undo");
+    }
+    return Status::Ok();
+  }
+
+  bool IsWholeAmongAllKeys(Revision revision) const {
+    ChangeIterator changes = db_.Changes({.after = revision - 1,
+                                          .until = revision,
+                                          .prev_kv = true,
+                                          .skip_gaps = true});
+    uint32_t count = 0;
+    for (const WatchedChange& change : changes) {
+      if (change.sequence != ++count) break;
+      if (change.ends_revision) return true;
+    }
+    return false;
   }
 
   Db& db_;
   const RevertOptions& options_;
   std::vector<WatchedChange> changes_;
   std::vector<RevisionDiff> revisions_;
-  Revision unproven_;  // the oldest whose changes do not show that it is whole
+  // Those whose changes do not show that they are whole, the newest first.
+  std::vector<Revision> unproven_;
 };
 
 }  // namespace

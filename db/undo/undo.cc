@@ -10,6 +10,7 @@
 #include "db/undo/applier.h"
 #include "db/undo/atomic_write.h"
 #include "db/undo/planner.h"
+#include "db/undo/purge_check.h"
 #include "strata/db.h"
 
 namespace strata {
@@ -133,10 +134,10 @@ class DbJob final : public Job {
   }
 
   Status FindPurged() {
-    PurgeCheck purges(&db_, result_.to, result_.from);
+    PurgeCheck purges(&db_, result_.from);
     for (UndoChange& change : result_.changes) {
-      Status known =
-          IsPut(change.action) ? purges.Check(change.key) : Status::Ok();
+      Status known = IsPut(change.action) ? purges.Check(change.key, result_.to)
+                                          : Status::Ok();
       if (known.ok()) continue;
       if (known.code() != Code::kAborted) return known;
       change.outcome = UndoOutcome::kConflict;
@@ -171,8 +172,11 @@ class DbJob final : public Job {
   }
 
   Status WriteByKey() {
-    Status applied = ApplyChanges(
-        &db_, this, {.max_ops = SIZE_MAX, .max_bytes = kLibraryTxnBytes});
+    Status applied = ApplyChanges(&db_, this,
+                                  {.max_ops = SIZE_MAX,
+                                   .max_bytes = kLibraryTxnBytes,
+                                   .past = result_.to,
+                                   .planned = result_.from});
     if (applied.ok() || result_.written == 0) return applied;
     std::string hint = applied.hint();
     hint += hint.empty() ? "" : "; ";

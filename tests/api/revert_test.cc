@@ -2,14 +2,35 @@
 
 #include <chrono>
 #include <string>
+#include <utility>
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "db/forwarding_db.h"
 #include "strata/transaction.h"
 #include "tests/api/stores.h"
 
 namespace strata::api_test {
 namespace {
+
+// Purges the key "z" after its first transaction.
+struct PurgingDb : api::ForwardingDb<PurgingDb, Db> {
+  explicit PurgingDb(Db* db) : inner(db) {}
+
+  StatusOr<TxnResult> Txn(const TxnRequest& request) override {
+    auto result = inner->Txn(request);
+    if (!std::exchange(purged, true)) CHECK_OK(inner->Purge({"z"}));
+    return result;
+  }
+  Status Close() override { return Status::Ok(); }
+  bool closed() const override { return false; }
+  auto Forward(api::CallKind /*kind*/, const auto& body) const {
+    return body(*inner);
+  }
+
+  Db* const inner;
+  bool purged = false;
+};
 
 class RevertTest : public ApiTest {
  protected:
@@ -152,6 +173,52 @@ TEST_P(RevertTest, APurgeDuringTheConfirmationIsNotTakenBack) {
     EXPECT_FALSE(db_->Undo(then, {.confirm = purge}).value().complete);
   }
   EXPECT_EQ(All(), "a=new");
+  CHECK_OK(db_->Compact(db_->revision()));
+}
+
+TEST_P(RevertTest, APurgeDuringATransactionOrTheWritesIsNotTakenBack) {
+  if (!HasOwnCalls() || GetParam() != Access::kDirect)
+    GTEST_SKIP() << "not applicable: one kind of purge suffices";
+  Put("z", "secret");
+  const Revision rotated = Put("z", "new");
+  const auto body = [&](Transaction& txn) -> Status {
+    RETURN_IF_ERROR(txn.Revert({.revision = rotated}).status());
+    return db_->Purge({"z"}).status();
+  };
+  EXPECT_EQ(Transact(db_, body).status().reason(), Reason::kCompacted);
+  EXPECT_EQ(All(), "z=new");
+
+  // These values take several transactions.
+  for (const char* const key : {"a", "b", "c"})
+    Put(key, std::string(600'000, 'x'));
+  const Revision then = Put("z", "secret");
+  Write("", WriteBatch().Delete("a").Delete("b").Delete("c").Put("z", "new"));
+  const UndoResult undone =
+      PurgingDb(db_).Db::Undo(then, {.atomic = false}).value();
+  EXPECT_EQ(undone.written, 3U);
+  EXPECT_FALSE(undone.complete);
+  EXPECT_EQ(Text(db_->Get("z")), "z=new");
+  CHECK_OK(db_->Compact(db_->revision()));
+}
+
+TEST_P(RevertTest, APrefixDoesNotHideAPurgedPartOfTheRevision) {
+  if (!HasOwnCalls()) GTEST_SKIP() << "not applicable: no purges";
+  Write("", WriteBatch().Put("k/ann", "9").Put("k/bob", "0"));
+  const Revision paid =
+      Write("", WriteBatch().Put("k/ann", "5").Put("k/bob", "4"));
+  const Revision other = Write("", WriteBatch().Put("k/cy", "1").Put("z", "1"));
+  Put("k/bob", "3");
+  Put("k/bob", "4");
+  CHECK_OK(db_->Purge({"k/bob"}));
+  EXPECT_EQ(db_->Revert({.revision = paid, .prefix = "k/"}).status().reason(),
+            Reason::kCompacted);
+  EXPECT_EQ(db_->Revert({.after = paid - 1, .until = other, .prefix = ""})
+                .status()
+                .reason(),
+            Reason::kCompacted);
+  CHECK_OK(db_->Revert({.revision = other, .prefix = "k/"}));
+  CHECK_OK(db_->Revert({.revision = paid, .prefix = "k/a"}));
+  EXPECT_EQ(All(), "k/ann=9, k/bob=4, z=1");
   CHECK_OK(db_->Compact(db_->revision()));
 }
 

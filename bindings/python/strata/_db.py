@@ -316,7 +316,10 @@ class Db(_core.Db, Reader):
     # Prefixes, mappings, locks and elections
 
     def prefixed(self, prefix: Bytes) -> "Db":
-        """Returns a Db of the keys that start with `prefix`, without it. Closing it does not close this one."""
+        """Returns a Db of the keys that start with `prefix`, without it. Closing it does not close this one.
+
+        Its compact(), snapshot() and shrink() still act on the whole store.
+        """
         text = to_bytes(prefix, "prefix")
         return self._derived(owned("strata_db", lib.strata_prefixed, self._handle, c_bytes(text, "prefix")), text)
 

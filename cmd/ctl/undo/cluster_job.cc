@@ -96,6 +96,9 @@ Status ApplyPlan(Cluster* cluster, Plan* plan,
        .max_change_bytes = max_bytes,
        .checkpoint = plan->checkpoint(),
        .deletes_depend = !plan->header().intent_root.empty(),
+       .past =
+           Revision(plan->header().origin.empty() ? plan->header().target : 0),
+       .planned = Revision(plan->header().revision),
        .resumed = resumed,
        .retry = WaitOutOutages(*cluster),
        .find_written = std::bind_front(&Cluster::FindWritten, cluster)});

@@ -17,6 +17,7 @@
 #include "cmd/history/show.h"
 #include "cmd/history/undo_printer.h"
 #include "cmd/utl/progress.h"
+#include "db/undo/purge_check.h"
 
 namespace strata::ctl::undo {
 namespace {
@@ -195,12 +196,11 @@ class Session {
     const PlanHeader& header = plan_->header();
     if (answer.exit_code() != 0 || options_.resume || !header.origin.empty())
       return answer;
-    strata::undo::PurgeCheck purges(cluster_.db(), Revision(header.target),
-                                    Revision(header.revision));
+    strata::undo::PurgeCheck purges(cluster_.db(), Revision(header.revision));
     for (ChangeReader reader = plan_->Remaining(); !reader.done();) {
       ASSIGN_OR_RETURN(const Change change, reader.Next());
       if (!strata::undo::IsPut(change.action)) continue;
-      const Status known = purges.Check(change.key);
+      const Status known = purges.Check(change.key, Revision(header.target));
       if (known.code() == Code::kAborted) return {known, kExitNotWritten};
       RETURN_IF_ERROR(known);
     }
