@@ -24,7 +24,7 @@ class RevertTest(UndoCase):
     def utl(self, line: str, status: int = 0) -> str:
         return self.must(STRATAUTL, "db", *line.split(), self.temp / "data", status=status)
 
-    def check_program(self, program, unknown_flag: int) -> None:
+    def check_program(self, program) -> None:
         """Revision 2 has put a."""
         for line in "put a 2 --by bob", "put b 2 --by bob", "put b 3 --by cy":
             program(line)
@@ -36,7 +36,7 @@ class RevertTest(UndoCase):
         for wrong in "", "a", "0", "3 --made-by bob", "--by bob --since 1h", "3 -w json":
             program(f"revert {wrong}", 128)
         for twice in "3 --prefix a --prefix b", "--made-by bob --made-by cy":
-            self.assertIn("only once", program(f"revert {twice} -y", unknown_flag))
+            self.assertIn("only once", program(f"revert {twice} -y", 1))
         done = json.loads(program("revert --made-by bob --skip-conflicts --by di -y -w json", 7).splitlines()[0])
         self.assertEqual((done["revision"], done["reverted"], done["skipped"][0]["revision"]), (6, [3], 4))
         self.assertIn("Wrote revision 7", program("revert --made-by di -y"))
@@ -45,12 +45,12 @@ class RevertTest(UndoCase):
     def test_stratactl(self) -> None:
         store = self.serve()
         store.put("a", "1")
-        self.check_program(self.ctl, 1)
+        self.check_program(self.ctl)
         self.assertEqual(store.values(), {"a": "2"})
 
     def test_stratautl(self) -> None:
         self.utl("put a 1 --create")
-        self.check_program(self.utl, 1)
+        self.check_program(self.utl)
 
     def test_refusals_name_their_remedy(self) -> None:
         store = self.serve()
