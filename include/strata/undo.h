@@ -129,6 +129,8 @@ struct RevertOptions {
   Revision until = {};
   // Reverts only this part of each revision. Without it, a revision that may
   // have had more changes than can be read is refused (Reason::kCompacted).
+  // With it, so is one that may have changed an existing key under the prefix
+  // whose past was purged.
   std::optional<std::string_view> prefix = std::nullopt;
   bool skip_conflicts = false;  // list those revisions, and revert the others
   bool dry_run = false;
