@@ -189,9 +189,15 @@ TEST(RepairTest, TimesDeadlinesAndLeasesOutliveTheirBranches) {
     for (const uint64_t page : branches)
       Patch(env.get(), kDamagedDb, page * kPage, std::string(kPage, '\0'));
   }
-  const Repaired repaired = RepairAndCheck(env.get(), victim.truth);
-  EXPECT_GE(repaired.report.faults.size(), 3u);
-  EXPECT_TRUE(repaired.contents == victim.truth);
+  auto [report, got] = RepairAndCheck(env.get(), victim.truth);
+  EXPECT_GE(report.faults.size(), 3u);
+  // Without its branch, a table's free pages look like its current ones. They
+  // can bring back a revoked lease, though none of its keys.
+  EXPECT_TRUE(Warns(report, "had ended may be back"));
+  std::erase_if(got.leases, [&victim](LeaseId lease) {
+    return !victim.truth.leases.contains(lease);
+  });
+  EXPECT_TRUE(got == victim.truth);
 }
 
 TEST(RepairTest, OnlyALogFromTheFirstWriteReplacesTheDatabase) {

@@ -125,7 +125,7 @@ Status ReconcileTables(Revision last, Attempt* attempt) {
   if (findings.LostRowsOf(Table::kLease))
     findings.Warn(
         "leases may be lost, if there were any; their keys are listed as "
-        "uncertain, and do not expire");
+        "uncertain, and do not expire. A lease that had ended may be back");
   if (findings.LostRowsOf(Table::kLimits))
     findings.Warn(
         "limits of prefixes may be lost or outdated, if there were any");

@@ -192,26 +192,36 @@ class Victim {
     return value;
   }
 
+  // Draws the key first. Compilers evaluate arguments in different orders, and
+  // a seed must give the same store with each.
+  void AddPut(WriteBatch* batch, auto... lease_or_ttl) {
+    const std::string key = Key();
+    batch->Put(key, Value(), lease_or_ttl...);
+  }
+
   void Write(Db* db, uint64_t count) {
     for (; count > 0; --count) {
       WriteBatch batch;
       const uint64_t kind = random_.Below(8);
       if (kind == 0)
-        batch.Put(Key(), Value(),
-                  leases_.emplace_back(db->GrantLease(9000).value()));
+        AddPut(&batch, leases_.emplace_back(db->GrantLease(9000).value()));
       if (kind == 2 && !leases_.empty()) {
         // Both are logged, and refused if the lease has ended.
         const LeaseId lease = leases_[random_.Below(leases_.size())];
         WriteBatch leased;
-        leased.Put(Key(), Value(), lease);
+        AddPut(&leased, lease);
         db->Write(leased).status().IgnoreError();
         if (random_.OneIn(2)) db->RevokeLease(lease).IgnoreError();
       }
-      if (kind == 1) batch.Put(Key(), Value(), std::chrono::hours(9));
+      if (kind == 1) AddPut(&batch, std::chrono::hours(9));
       if (kind == 2) batch.Delete(Key());
       if (kind == 3) CHECK_OK(db->Increment("counter").status());
       for (uint64_t i = kind < 4 ? 0 : random_.Below(24); i > 0; --i) {
-        i % 5 == 0 ? batch.Delete(Key()) : batch.Put(Key(), Value());
+        if (i % 5 == 0) {
+          batch.Delete(Key());
+        } else {
+          AddPut(&batch);
+        }
       }
       CHECK_OK(db->By(random_.OneIn(2) ? "ann" : "bob")->Write(batch).status());
       if (random_.OneIn(8)) CHECK_OK(db->Put("job", "done"));
