@@ -32,7 +32,8 @@ DEBIAN_TOOLS = ["protobuf-compiler", "libprotoc32", "libprotobuf32", "libcrypt1"
 
 def install_toolchain(work: pathlib.Path) -> None:
     stamp = work / "packages"
-    wanted = " ".join(CONDA_TOOLS + CONDA_CONTAINED + DEBIAN_TOOLS + DEBIAN_CONTAINED)
+    # conda's programs and CMake's cache hold the folder's path, so neither works after a move.
+    wanted = " ".join([str(work), *CONDA_TOOLS, *CONDA_CONTAINED, *DEBIAN_TOOLS, *DEBIAN_CONTAINED])
     if stamp.exists() and stamp.read_text(encoding="utf-8") == wanted:
         return
     print(f"Installing the wheel's toolchain in {work}", flush=True)
