@@ -340,7 +340,8 @@ void PendingConnection::Look() {
 void PendingConnection::Route(std::string_view first_bytes) {
   switch (ProtocolOf(first_bytes)) {
     case Protocol::kHttp2:
-      // An HTTP/1 response would crash the client of Strata 1.3 and earlier.
+      // A port without gRPC closes the connection without a response, because
+      // an HTTP/1 response would crash the client of Strata 1.3 and earlier.
       return address_->grpc == nullptr ? Leave() : GiveToGrpc();
     case Protocol::kHttp1:
       return address_->http == nullptr ? Leave() : GiveToHttp();

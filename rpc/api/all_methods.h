@@ -9,9 +9,9 @@
 
 namespace strata::rpc {
 
-// The methods of etcd's client API, with locks, elections and health, for a
-// server that cannot serve yet. Each call ends with the error of `refusal`,
-// which is called on any thread.
+// Returns stubs for all methods of etcd's client API, including locks,
+// elections and health, for a server that cannot serve yet. Each call fails
+// with the error that `refusal` returns. `refusal` is called on any thread.
 std::vector<StreamMethod> RefuseAllMethods(
     const std::function<Status()>& refusal);
 

@@ -26,7 +26,7 @@ inline constexpr uint32_t kDeadlineKeysField = 9021;
 inline constexpr uint32_t kNoDeadlinesField = 9022;
 inline constexpr size_t kMaxDeadlineKeys = 1024;
 
-// Both structs borrow their bytes.
+// The string views in these two structs point into bytes that the caller owns.
 struct DeadlineRequest {
   std::string_view key = {};
   Revision revision = {};

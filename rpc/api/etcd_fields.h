@@ -6,9 +6,10 @@
 
 #include "base/wire_fields.h"
 
-// The messages of etcd that Strata's own messages contain. Their encoders are
-// on hot paths and have no list of fields. These lists therefore only describe
-// the messages, and have only their strings and nested messages.
+// Descriptions of the etcd messages that are nested in Strata's own messages.
+// These Fields() functions do not encode anything, because those messages are
+// on hot paths and have hand-written encoders. They list only the strings and
+// nested messages, so that generic code can tell which strings are keys.
 namespace strata::wire {
 
 struct EtcdHeader {};

@@ -54,8 +54,8 @@ struct HistoryCall {
   bool serializable = false;
 };
 
-// An Event of a page. Only the server uses this struct: the client decodes a
-// page's events with the same code as the events of a watch.
+// One change in a HistoryPage. Only the server uses this struct: the client
+// decodes a page's events with the same code as the events of a watch.
 struct HistoryEvent {
   int type = 0;  // an EventType
   std::string kv = {};
@@ -67,7 +67,8 @@ struct HistoryEvent {
 };
 
 struct HistoryPage {
-  // Appends this page to the events that the server has encoded as field 1.
+  // Appends this page's fields to `out`, into which the server has already
+  // encoded the events as field 1.
   void AppendPosition(std::string* out) const;
   static StatusOr<HistoryPage> Decode(std::string_view bytes);
 
@@ -87,7 +88,8 @@ StatusOr<engine::TimeBounds> DecodeTimeBounds(std::string_view bytes);
 namespace strata::wire {
 
 void Fields(auto& io, rpc::HistoryCall& m) {
-  // Far more than ChangeSelection::CheckLimits accepts.
+  // Limits the memory for decoding `skip_prefixes`. It is far more than
+  // ChangeSelection::CheckLimits accepts, so no valid request is affected.
   constexpr size_t kDecodedPrefixesMax = 1024;
   engine::ChangeSelection& selection = m.selection;
   io(1, "key", m.key, kKey);
@@ -106,9 +108,10 @@ void Fields(auto& io, rpc::HistoryCall& m) {
   io(14, "keys_only", selection.keys_only);
   io(15, "skip_gaps", selection.skip_gaps);
   io(16, "page_token", m.page_token, kNoKey);
-  // These two apply to the part of a key after the prefix that all keys of the
-  // range share. A proxy's namespace is part of that prefix, so the proxy must
-  // not add it here.
+  // `component` and `skip_prefixes` are not marked as keys, so that a proxy
+  // does not prepend its namespace to them. They match the part of a key after
+  // the prefix that all keys of the range share, and the namespace is part of
+  // that prefix.
   io(17, "component", selection.component, kNoKey);
   io(18, "skip_prefixes", AtMost{&selection.skip_prefixes, kDecodedPrefixesMax},
      kNoKey);

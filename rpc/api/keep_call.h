@@ -57,7 +57,7 @@ struct PurgedRevisionResponse {
   Revision revision = {};
 };
 
-// The messages behind the functions above.
+// The messages that the functions above encode and decode.
 struct KeptPrefixes {
   std::vector<KeptPrefix> prefixes = {};
 };
@@ -112,7 +112,8 @@ void Fields(auto& io, rpc::KeptPrefixes& m) { io(1, "prefixes", m.prefixes); }
 void Fields(auto& io, PurgeRequest& m) {
   io(1, "key", m.key, kKey);
   io(2, "prefix", m.prefix, kAudited);
-  // One name too many is enough for the request to be refused.
+  // Decoding stops at one name more than the limit, which bounds the memory and
+  // still lets the server see that the request has too many.
   io(3, "keys", AtMost{&m.keys, kPurgeNamesMax + 1}, kKey);
   io(4, "prefixes", AtMost{&m.prefixes, kPurgeNamesMax + 1}, kKey);
 }

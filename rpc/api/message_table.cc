@@ -96,8 +96,8 @@ constexpr std::pair<std::string_view, wire::Flags> kEtcdStrings[] = {
     {"etcdserverpb.StatusResponse.errors", kNoKey},
     {"etcdserverpb.StatusResponse.storageVersion", kNoKey},
     {"grpc.health.v1.HealthCheckRequest.service", kNoKey},
-    // Users and roles. A proxy's namespace does not apply to the ranges of
-    // roles.
+    // Users and roles. The key ranges of permissions are not marked as keys,
+    // because a proxy does not prepend its namespace to them.
     {"authpb.Permission.key", kLoggedName},
     {"authpb.Permission.range_end", kLoggedName},
     {"etcdserverpb.AuthenticateRequest.name", kLoggedName},
@@ -137,7 +137,8 @@ constexpr std::pair<std::string_view, wire::Flags> kEtcdStrings[] = {
     {"v3electionpb.ProclaimRequest.value", kNoKey},
 };
 
-// The result is never freed, so that any thread may use it until the exit.
+// Builds a hash map from a table's rows. The map is never freed, so that other
+// threads can still use it while the process exits.
 template <typename Value, size_t kSize>
 const auto* NewIndex(const std::pair<std::string_view, Value> (&rows)[kSize]) {
   return new std::unordered_map<std::string_view, Value>(std::begin(rows),

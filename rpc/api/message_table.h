@@ -9,17 +9,18 @@
 #include "base/wire_fields.h"
 #include "rpc/api/method_table.h"
 
-// What the fields of each method's messages hold: which strings are keys, and
-// which the audit log records. Strata's messages say so in their lists of
-// fields, and etcd's in a table. All functions are thread-safe.
+// Describes the fields of each gRPC method's messages: which strings are keys,
+// and which fields the audit log records. For Strata's messages that comes from
+// their Fields() functions, and for etcd's from a table. All functions are
+// thread-safe.
 namespace strata::rpc {
 
 // The fields of a request or response of proto/strata.proto, by the name in
 // MethodInfo::Messages. Returns nothing for any other name.
 std::optional<wire::Schema> FindSchema(std::string_view message);
 
-// The descriptor of a method of etcd, or of the one whose messages `method`
-// has. Null for any other method.
+// Returns the protobuf descriptor of `method` if it is one of etcd's, or of the
+// etcd method whose messages it reuses. Returns null for any other method.
 const google::protobuf::MethodDescriptor* FindEtcdMethod(
     const MethodInfo& method);
 

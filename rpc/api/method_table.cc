@@ -6,7 +6,8 @@
 namespace strata::rpc {
 namespace {
 
-// This namespace keeps the short names from other files of the same unit.
+// This namespace hides the short names below from the other files that are
+// compiled in the same translation unit.
 namespace rows {
 
 using enum Permission;
@@ -94,8 +95,8 @@ constexpr MethodInfo kMethodTable[] = {
      kProposes | kProxyCall, {"/v3/auth/disable"}},
     {"/etcdserverpb.Auth/AuthStatus", kAuthStatus, kRead,
      kRetry | kProposes | kProxyCall | kKeepsCache, {"/v3/auth/status"}},
-    // A caller is charged to its host until it has logged in. Authenticate is
-    // exempt, so that a host's limits cannot lock root out.
+    // Until a caller has logged in, its calls count against the limits of its
+    // host. Authenticate is exempt, so that those limits cannot lock root out.
     {"/etcdserverpb.Auth/Authenticate", kAnyone, kAdmin,
      kRetry | kExempt | kProxyCall | kKeepsCache, {"/v3/auth/authenticate"}},
     {"/etcdserverpb.Auth/UserAdd", kCheckedLater, kAdmin,
@@ -194,7 +195,8 @@ constexpr MethodInfo kMethodTable[] = {
      kRetry, kNoRoutes, {"Base", "Base"}},
     {"/strata.Standby/Promote", kUnguarded, kAdmin,
      kRetry, kNoRoutes, {"PromoteRequest", "PromoteResponse"}},
-    // Recover is exempt for the same reason as Authenticate.
+    // Recover is exempt from limits, so that a host's limits cannot lock root
+    // out.
     {"/strata.Cluster/Recover", kUnguarded, kAdmin,
      kExempt | kIsRecovery},
 };

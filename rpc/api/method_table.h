@@ -15,8 +15,9 @@ namespace strata::rpc {
 
 // The permission that rpc/auth/guard.h requires while auth is on.
 enum class Permission {
-  // The guard refuses every call, even while auth is off. member/ serves a few
-  // methods without the guard, and their handlers check the caller.
+  // rpc/auth/guard.h refuses every call, even while auth is off. member/ serves
+  // a few such methods without that check, and their handlers check the caller
+  // themselves.
   kUnguarded,
   kAnyone,
   kUser,
@@ -38,25 +39,29 @@ enum Trait : uint32_t {
   kRetry = 1 << 0,
 
   // --- How a member serves the method ---
-  // The guard lets a learner serve it. A learner refuses most methods, because
+  // A learner may serve the method. A learner refuses most methods, because
   // clients would treat it as a voter, and reads keys only if the request is
   // serializable.
   kOnLearner = 1 << 1,
-  // A member that is still joining serves it, for probes and operators.
+  // A member that is still joining the cluster serves the method, because
+  // health probes and operators need it.
   kWhileJoining = 1 << 2,
-  // Up to 3.5, etcd refuses it with the unconverted error of its auth package.
+  // When it refuses a caller, etcd up to 3.5 returns the raw error of its auth
+  // package instead of the usual gRPC error.
   kLegacyErrors = 1 << 3,
-  // The gateway has its route only if Level::GatewayServesHashKv.
+  // The JSON gateway serves the method only if Level::GatewayServesHashKv.
   kNewRoute = 1 << 4,
   // See UnaryMethod::through_log.
   kThroughLog = 1 << 5,
-  // It is Strata's variant for keys with a TTL, which older servers lack.
+  // The method is Strata's variant for keys with a TTL, which older servers
+  // lack.
   kOfDeadlines = 1 << 6,
-  // Its request has `key` and `range_end`, but it ignores both, or the second.
+  // The request has `key` and `range_end`, but the method ignores both
+  // (kIgnoresRange) or only `range_end` (kIgnoresRangeEnd).
   kIgnoresRange = 1 << 7,
   kIgnoresRangeEnd = 1 << 8,
 
-  // --- How its calls are charged to their caller ---
+  // --- How its calls count against the limits of their caller ---
   kProposes = 1 << 9,  // it waits for the log, even if it only reads
   kExempt = 1 << 10,   // from every caller's limits
   kVital = 1 << 11,    // see server::Charge; it is also exempt
@@ -74,14 +79,14 @@ enum Trait : uint32_t {
   kIsLimitChange = 1 << 21,
   kIsRecovery = 1 << 22,  // its messages are JSON
 
-  // --- What grpc-proxy does with it. Without one of the first two, the proxy
-  // does not serve it. ---
+  // --- How grpc-proxy treats the method. The proxy serves only methods that
+  // have kProxyCall or kProxyStream. ---
   kProxyCall = 1 << 23,
   // It is a stream, or may run for a long time. The proxy forwards it as a
   // stream, which is canceled when the client disconnects.
   kProxyStream = 1 << 24,
-  // Cached responses stay valid. Other methods invalidate the keys that they
-  // write, or the whole cache if those are unknown.
+  // A call leaves the proxy's cached responses valid. Other methods invalidate
+  // the keys that they write, or the whole cache if those are unknown.
   kKeepsCache = 1 << 25,
   // --experimental-serializable-ordering tracks the revision of its responses.
   kOrdered = 1 << 26,
@@ -93,13 +98,14 @@ struct MethodInfo {
   // Whether it is in Strata's package, and not in one of etcd's.
   bool is_own() const { return path.starts_with("/strata."); }
 
-  // Only Strata's methods set these, because the server links no descriptors
-  // of proto/strata.proto.
+  // The request and response types of a method. Only Strata's methods set them,
+  // because the server links no protobuf descriptors of proto/strata.proto.
   struct Messages {
     // The names of the messages in that file.
     std::string_view request = {};
     std::string_view response = {};
-    // Or the path of the method of etcd whose messages it has.
+    // Instead of those names, the path of an etcd method with the same
+    // messages.
     std::string_view same_as = {};
   };
 
@@ -107,7 +113,8 @@ struct MethodInfo {
   Permission permission = Permission::kUnguarded;
   Effect effect = Effect::kAdmin;
   uint32_t traits = 0;
-  // Its paths in the JSON gateway, which are etcd's. Unused ones are empty.
+  // The method's URL paths in the JSON gateway, which are the same as in etcd.
+  // Unused elements are empty.
   std::array<std::string_view, 2> routes = {};
   Messages messages = {};
 };

@@ -107,8 +107,8 @@ void AuditLog::Close(std::unique_ptr<AuditLog> log) {
             "be lost",
             {{"path", log->options_.path}});
   }
-  // The destructor joins the loop's thread. Without a thread for that, the log
-  // is leaked.
+  // The destructor would block, because it joins the stalled thread, so it runs
+  // on a detached thread. If no thread can be started, the log is leaked.
   TryRunDetached([stalled = log.release()] { delete stalled; }).IgnoreError();
 }
 

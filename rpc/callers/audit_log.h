@@ -37,8 +37,9 @@ class AuditLog {
                                                   Logger* logger);
   // Writes the queued records.
   ~AuditLog();
-  // Destroys `log`, but waits at most two seconds for its disk. After that the
-  // log is left to its thread, and uses `env` but no longer `logger`.
+  // Destroys `log`, but waits at most two seconds for its pending writes. After
+  // that, the log is destroyed in the background, and may still use `env` but
+  // no longer uses `logger`.
   // REQUIRES: the loop has a thread
   static void Close(std::unique_ptr<AuditLog> log);
 

@@ -10,8 +10,8 @@
 
 namespace strata::rpc {
 
-// How the calls of one method, or of one route of the console, are charged and
-// audited.
+// Says how the calls of one gRPC method, or of one route of the console, count
+// against their caller's limits, and how the audit log records them.
 struct CallKind {
   // `path` is like "/etcdserverpb.KV/Put".
   static CallKind Of(std::string_view path);

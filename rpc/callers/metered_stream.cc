@@ -68,7 +68,7 @@ class MeteredSink : public ForwardingSink, public server::WatcherMeter {
       return admitter_->Admit(bytes, /*waits=*/false, &call_);
     }
     if (kind_->info.Has(kIsWatch))
-      return Status::Ok();  // its handler calls the meter
+      return Status::Ok();  // the Watch handler applies the limits itself
     return Serve(bytes, {.exempt = true}, Status::Ok());
   }
 

@@ -13,8 +13,9 @@ namespace {
 // A larger response is converted without being parsed, which would take several
 // times its size.
 constexpr size_t kParsedBytes = 64 << 10;
-// A thread decodes one request at a time, so it can have this much without a
-// charge. Small requests are then served even while the budget is exhausted.
+// Parsing a request may use this much memory without reserving it from the
+// budget, which is safe because a thread decodes one request at a time. Small
+// requests are then served even while the budget is exhausted.
 constexpr uint64_t kUnchargedElementBytes = 512 << 10;
 
 const google::protobuf::Message* PrototypeOf(

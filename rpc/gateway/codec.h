@@ -21,8 +21,8 @@ class Codec {
   Codec(std::string_view method, Level level);
 
   // Converts a JSON value to a request. Empty text is an empty request. While
-  // it runs, it charges the parsed elements to `account`, which may be null.
-  // ResourceExhausted if they do not fit.
+  // it runs, it reserves the memory for the parsed JSON from `account`, which
+  // may be null. Returns ResourceExhausted if that fails.
   StatusOr<std::string> Decode(
       std::string_view text,
       const std::shared_ptr<server::ConnectionBudget>& account) const;

@@ -311,8 +311,10 @@ StatusOr<JsonValue> ParseJson(std::string_view text) {
   return Parser(text, /*builds=*/true).ParseAll();
 }
 
-// Each element and each name follows one of these characters. Those in strings
-// count too, because a quoted number is parsed as JSON again. Base64 has none.
+// Each JSON element and each field name follows one of the four characters that
+// are counted here. They count inside strings too, because a quoted number is
+// parsed as JSON again. That does not inflate the estimate for keys and values,
+// because base64 has none of them.
 uint64_t MemoryForElements(std::string_view text) {
   const auto elements = std::ranges::count_if(text, [](char c) {
     return c == ',' || c == ':' || c == '[' || c == '{';

@@ -425,8 +425,10 @@ void GrpcConnection::ReceivedData(int32_t stream, std::string_view bytes) {
   }
   for (std::string& message : messages_) {
     if (!call->is_stream() && http2.untaken > 0) break;
-    // A unary call keeps its parsed request. A stream's is freed immediately,
-    // so it only has to fit.
+    // Reserve the memory that the parsed request will take. A unary call keeps
+    // its parsed request, and so the reservation. A stream frees each parsed
+    // message immediately, so for it this only checks that the memory is
+    // available.
     const uint64_t parsed = ParseCost(call->head().method, message);
     if (parsed > 0 && !Charge(call, parsed)) {
       status = server::OutOfMemoryError();

@@ -240,11 +240,13 @@ TEST_F(GrpcServerTest, ARequestIsChargedForItsParsedFields) {
       txn.add_compare()->set_key(std::string(key_bytes, 'x'));
     return txn.SerializeAsString();
   };
-  // All three have about 400 KB.
+  // All three requests have about 400 KB on the wire, but differ in how much
+  // memory they take once parsed.
   EXPECT_TRUE(client_->Call(path, compares(200'000, 0))
                   .starts_with("ResourceExhausted: etcdserver: too many"));
   EXPECT_EQ(client_->Call(path, compares(1, 400'000)), "ok");
-  // The charges are returned.
+  // Repeated calls succeed, so each must have returned its memory to the
+  // budget.
   for (int i = 0; i < 10; ++i)
     EXPECT_EQ(client_->Call(path, compares(10'000, 36)), "ok");
 }

@@ -11,10 +11,12 @@
 namespace strata::rpc {
 namespace {
 
-// The object for a message, a string or an unknown field, and its list's entry.
+// The estimated memory for one parsed field: the object for a message, a string
+// or an unknown field, and its entry in a list.
 constexpr uint64_t kParsedFieldBytes = 128;
 constexpr uint64_t kMinWireFieldBytes = 2;
-// A transaction of 128 operations stays below this.
+// A request with at most this many fields is too small to count against the
+// memory budget. A transaction of 128 operations stays below it.
 constexpr uint64_t kUnchargedFields = 2048;
 // Protobuf refuses deeper messages.
 constexpr int kMaxMessageDepth = 100;
@@ -43,7 +45,9 @@ uint64_t CountAllocatedFields(const google::protobuf::Descriptor* type,
           CountAllocatedFields(known->message_type(), field.bytes, depth + 1);
     }
   }
-  // The reader stops at a group, but protobuf continues.
+  // Our reader stops at a field of the deprecated wire type "group", but
+  // protobuf parses on. So assume the most fields that could fit in the
+  // message.
   return reader.ok() ? count : message.size() / kMinWireFieldBytes;
 }
 

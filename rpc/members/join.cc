@@ -242,8 +242,9 @@ Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request) {
                HexId(at_url->id.value()))
         .WithHint(std::string("start it ") + kHowToJoin);
   }
-  // A founder that is just starting lists only some of the others. Its list is
-  // whole once a member has published its URLs.
+  // An initial member that is just starting lists only some of the others, so
+  // nothing can be concluded from its list. The list is complete once any
+  // member in it has published its client URLs.
   if (std::ranges::all_of(members, [](const auto& member) {
         return member.client_urls.empty();
       })) {
@@ -253,7 +254,8 @@ Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request) {
   for (const auto& founder : request.initial_cluster) {
     founders.push_back(founder.id);
   }
-  // Another cluster, which is being replaced, may still run at those URLs.
+  // Ignore a response with another cluster ID: an old cluster that is being
+  // replaced may still run at the peer URLs.
   if (cluster->id != server::MakeClusterId(founders)) return Status::Ok();
   return at_url == members.end() ? FounderWasRemovedError()
                                  : StartedBefore(at_url->id);

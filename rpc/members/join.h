@@ -40,8 +40,9 @@ StatusOr<JoinedCluster> JoinCluster(HttpClient* client, Names* names,
 // has started before, and so has lost its directory, or that it was removed or
 // added since the cluster was founded. Members that do not respond are skipped.
 Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request);
-// Its error for a member that was removed. Unlike server::MemberRemovedError,
-// this is a failure: the operator wants a member that runs.
+// The error of CheckNotStartedBefore for a member that was removed. Unlike
+// server::MemberRemovedError, it counts as a failed start, because the operator
+// expects this member to run.
 Status FounderWasRemovedError();
 
 // Blocks. The level for a member of a new cluster: the one that `request` asks

@@ -209,7 +209,8 @@ TEST_F(JoinTest, AnAddedMemberMustNotFoundACluster) {
                 .ToString()
                 .find("--initial-cluster-state existing"),
             std::string::npos);
-  // That is another cluster, which the new one replaces member by member.
+  // The peer now reports another cluster, which the new one is replacing member
+  // by member. That must not stop the start.
   members_ = R"([{"id":3,"peerURLs":["http://127.0.0.1:9"],"name":"b"}])";
   EXPECT_EQ(CheckNotStartedBefore(client_.get(), request_), Status::Ok());
 }

@@ -23,9 +23,11 @@ using Json = nlohmann::ordered_json;
 constexpr uint64_t kMaxBodyBytes = 64 << 10;
 // As etcd's: two election timeouts and five seconds.
 constexpr Duration kReadTimeout = std::chrono::seconds(7);
-// Half of the time that Kubernetes gives a probe by default.
+// How long a liveness check waits for its read. It is half of the time that
+// Kubernetes gives a probe by default.
 constexpr Duration kPromptRead = std::chrono::milliseconds(500);
-// Probes keep coming while the reader waits for a disk.
+// Bounds the queue of the reader's loop, because probes keep arriving while
+// that loop waits for a hanging disk.
 constexpr int kMaxWaitingForReader = 4096;
 
 bool TakesGzip(const HttpRequest& request) {
@@ -171,7 +173,8 @@ void PlainHttp::ServeHealth(const HttpRequest& request,
   const auto answer = [this, reply](const Status& status) {
     AnswerHealth(status.ok() ? "" : "RANGE ERROR:" + status.message(), reply);
   };
-  // kubeadm uses this form as a liveness probe.
+  // kubeadm uses /health?serializable=true as a liveness probe, so a slow read
+  // must not fail it.
   if (serializable) return ReadIfPrompt(answer);
   if (const Status progress = CheckProgress(); !progress.ok()) {
     return AnswerHealth(progress.message(), reply);
@@ -318,7 +321,8 @@ void PlainHttp::Read(bool serializable,
                      const std::function<void(const Status&)>& done) {
   const auto read = [this, done](const Status& status) {
     if (!status.ok()) return done(status);
-    // If the reader takes no more, the caller's timeout decides.
+    // If the reader's loop refuses the task, `done` is not called, and the
+    // timeout in ReadWithin ends the check.
     RunOnReader([node = options_.node, done] {
       done(node->store()->Range({.limit = 1, .keys_only = true}).status());
     });
@@ -339,7 +343,8 @@ void PlainHttp::ReadWithin(Duration timeout, const Status& late,
   });
 }
 
-// If the member is known to be stuck, the response that says so must not wait.
+// If the member is already known to be stuck, the timeout is short, so that the
+// probe gets the response that says so before it gives up.
 void PlainHttp::ReadInTime(bool serializable,
                            std::function<void(const Status&)> done) {
   ReadWithin(CheckProgress().ok() ? kReadTimeout : kPromptRead / 2,

@@ -29,8 +29,8 @@ struct PlainHttpOptions {
   // For /debug/vars; without the program's name.
   std::vector<std::string> command_line = {};
   uint64_t file_descriptor_limit = 0;
-  // /readyz has these checks too, if they are set, and /health has the first.
-  // They must not block.
+  // Optional extra checks, which must not block. /readyz runs both, and /health
+  // runs only `progress`.
   std::function<Status()> progress = nullptr;  // fails if the member is stuck
   std::function<Status()> standby = nullptr;
 };
@@ -59,7 +59,8 @@ class PlainHttp {
   std::vector<HttpRoute> MetricsRoutes();
 
   HealthCounts counts() const;
-  // Nothing is posted to the reader after this, so it may be destroyed.
+  // After this call nothing is posted to PlainHttpOptions::reader, so that loop
+  // may be destroyed.
   void StopReading();
 
  private:
@@ -80,7 +81,8 @@ class PlainHttp {
   void RunChecks(const std::string& type, std::vector<NamedCheck> checks,
                  std::function<void(const Report&)> done);
   void ServeMetrics(const HttpRequest& request, const HttpReply& reply);
-  // False if `work` was not taken: too much waits, or reading has stopped.
+  // Runs `work` on PlainHttpOptions::reader. Returns false, and drops `work`,
+  // if too many tasks wait there or StopReading was called.
   bool RunOnReader(std::function<void()> work);
   Status CheckProgress() const;
   void Read(bool serializable, const std::function<void(const Status&)>& done);

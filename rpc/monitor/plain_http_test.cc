@@ -108,7 +108,7 @@ TEST_F(PlainHttpTest, ChecksByName) {
 
 TEST_F(PlainHttpTest, AStuckMemberIsNotReadyButAlive) {
   member_ = std::make_unique<TestMember>(Level::V3_5());
-  // The reader waits, as for a page of a disk that does not respond.
+  // Block the reader's loop, as a read from a hanging disk would.
   std::promise<void> resume;
   std::unique_ptr<Loop> reader = NewThreadedLoop("reader");
   reader->Post([resumed = resume.get_future().share()] { resumed.wait(); });

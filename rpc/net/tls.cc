@@ -18,8 +18,9 @@ namespace strata::rpc {
 namespace {
 
 constexpr uint64_t kMaxFileBytes = 16 << 20;
-// How long a connection waits for the files. With a revocation list a timeout
-// rejects it, so a file system that is merely slow gets more time.
+// How long a new connection waits for the TLS files to be read. If there is a
+// revocation list, a timeout rejects the connection, so a file system that is
+// merely slow gets more time.
 constexpr Duration kFilesTimeout = std::chrono::milliseconds(500);
 constexpr Duration kFilesTimeoutWithCrl = std::chrono::seconds(5);
 constexpr size_t kExpiriesPerFileMax = 32;
@@ -387,7 +388,7 @@ std::vector<std::string> PathsOf(const TlsOptions& options) {
           options.trusted_ca_file,  options.crl_file};
 }
 
-// `contents` are those of PathsOf.
+// `contents` has the contents of the files that PathsOf lists, in that order.
 StatusOr<TlsConfig::Files> FilesOf(StatusOr<TimedReader::Contents> contents) {
   RETURN_IF_ERROR(contents.status());
   const auto take = [&](size_t i) { return std::move((*contents)[i]); };

@@ -35,8 +35,8 @@ struct TlsOptions {
   // verified against the same authorities.
   std::string trusted_ca_file = {};
   bool client_cert_auth = false;
-  // A client's certificate must be usable by a server too. That keeps out the
-  // certificates which the same authority has issued to mere clients.
+  // If true, a client's certificate must also be valid for a server. That keeps
+  // out certificates that the same CA has issued only for clients.
   bool clients_are_servers = false;
   // Certificates with these serial numbers are refused. PEM or DER.
   std::string crl_file = {};
@@ -160,7 +160,8 @@ class TlsContext {
   // Like Current, for a connection that we open. It does not use the revocation
   // list, and so waits only briefly for files that hang.
   StatusOr<std::shared_ptr<const TlsConfig>> CurrentForDialing();
-  // An error while Current fails because of such a hang. Does not block.
+  // Returns an error while Current fails because the file system with the TLS
+  // files hangs. Does not block.
   Status CheckNotStalled() const;
 
   const TlsOptions& options() const { return options_; }

@@ -21,7 +21,7 @@ class Greeter {
 
   // Returns `headers` with a greeting.
   Headers Greet(MemberId to, Headers headers) const;
-  // As those of raft::Handshake.
+  // See the methods of the same names in raft::Handshake.
   Status Dialed(MemberId member, const HttpResponse& response) const;
   Status Called(MemberId member, const HttpRequest& request) const;
   bool Refuses(MemberId member) const;

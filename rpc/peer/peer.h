@@ -37,7 +37,8 @@ class Peer {
     HttpClient* append_client = nullptr;  // for the stream of appends
     HttpClient* snapshot_client = nullptr;
     raft::SnapshotSendOptions snapshots = {};
-    // May be null. Shared with the readers, which may outlive the peer.
+    // Converts entries for this peer's release; may be null. It is shared with
+    // the readers of the peer's streams, which may outlive the peer.
     std::shared_ptr<raft::EntryAdapter> adapter = nullptr;
     Logger* logger = nullptr;
     const Greeter* greeter = nullptr;
