@@ -228,7 +228,8 @@ Status ClientPorts::Start(const ServerOptions& options,
       ClientRoutes(options, gateway, Console(options), methods, streams,
                    &plain_),
       {.write_buffer_bytes = limits::kStreamQueueBytes, .budget = grpc.budget});
-  // Not on the HTTP threads, where a client's read may wait for the disk.
+  // Metrics are served on thread_, and not on the HTTP threads, where a
+  // client's read may wait for the disk.
   metrics_ = rpc::HttpServer::New(
       &thread_, rpc::WithAccess(options.http.access, plain_.MetricsRoutes()));
   ASSIGN_OR_RETURN(mux_, rpc::PortMux::Start(
@@ -314,7 +315,8 @@ std::string ClientPorts::MetricsPage() {
                                      : server::ArchiveStats());
 }
 
-// A probe's checks may continue after Shutdown, until the timers have stopped.
+// This may still be called after Shutdown, because the checks of a health probe
+// can continue until the timers have stopped.
 Status ClientPorts::CheckProgress() const {
   RETURN_IF_ERROR(parts_.stalls->Check());
   if (parts_.tls != nullptr) RETURN_IF_ERROR(parts_.tls->CheckNotStalled());

@@ -130,6 +130,7 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
   ASSIGN_OR_RETURN(std::unique_ptr<rpc::TlsContext> tls, open_tls());
   const server::DataPaths paths(*node);
   const std::string& log = paths.wal;
+  // A log directory that exists does not prove an earlier start, because
   // --wal-dir may be an empty directory, such as a new volume.
   bool is_new = !options.env->Exists(log) ||
                 (!Wal::Exists(options.env, log) &&

@@ -44,13 +44,15 @@ class RejoiningServer final : public Server {
   // Starts nodes until one runs, or one fails permanently.
   Status Run(server::rejoin::Start start,
              const std::function<bool(Duration)>& pause);
-  // Whether this first start has taken an ID that the cluster has used before.
+  // Whether `failure` shows that this first start, with an empty directory, has
+  // taken a member ID that the cluster has used before.
   bool IsMistakenStart(const Status& failure) const {
     return first_start_ && (failure.reason() == Reason::kLogContradicted ||
                             (failure.reason() == Reason::kMemberRemoved &&
                              !options_.join_existing));
   }
-  // Removes what such a start has created, and returns the error to report.
+  // Removes the files that a mistaken first start has created, and returns the
+  // error to report.
   // REQUIRES: the node has stopped
   Status UndoStart(const Status& failure) const;
   void OnFatal(const Status& failure);
@@ -64,8 +66,9 @@ class RejoiningServer final : public Server {
   const ServerHooks hooks_;
   const StartOnce start_once_;
   server::rejoin::Progress progress_;
-  // This start has found an empty directory, and the member has not been ready
-  // yet. It may learn only from Raft that the cluster knows its ID.
+  // True if this start found an empty directory, and the member has not been
+  // ready yet. Such a member may learn only later, from Raft, that the cluster
+  // has used its ID before.
   std::atomic<bool> first_start_ = false;
 
   Mutex mutex_;
@@ -133,8 +136,9 @@ Status RejoiningServer::Run(server::rejoin::Start start,
 
 Status RejoiningServer::UndoStart(const Status& failure) const {
   const server::DataPaths paths(options_.node);
-  // --wal-dir stays, as it may be a mount point. A log is created only in an
-  // empty directory, so all its entries are of this start.
+  // The directory --wal-dir is emptied but not removed, as it may be a mount
+  // point. A log is created only in an empty directory, so this start has
+  // created all files in it.
   std::vector<std::string> created;
   if (const auto names = options_.env->List(paths.wal); names.ok()) {
     for (const std::string& name : *names) {

@@ -48,8 +48,9 @@ namespace {
 constexpr Duration kGrace = std::chrono::seconds(10);
 // A stop waits this long for watchers to take their progress notifications.
 constexpr Duration kLastProgressTime = std::chrono::seconds(1);
-// For threads that sync large files, which takes long on a healthy disk too.
-// Writes continue while the database is stalled, until the memtable is full.
+// A thread that syncs large files counts as stalled only after this long,
+// because such a sync is slow on a healthy disk too. Writes continue while the
+// database is stalled, until the memtable is full.
 constexpr Duration kLongPatience = std::chrono::seconds(20);
 // In election timeouts: an ordinary start finds its leader sooner.
 constexpr int kMoveWarningTimeouts = 4;
@@ -427,7 +428,8 @@ void RunningServer::WatchThreads() {
            .loop = background_.get(),
            .patience = kLongPatience,
            .harm = StallWatch::Harm::kNone},
-          // A bucket has timeouts, and its errors are logged.
+          // Only an archive in a directory is watched. Requests to an S3 bucket
+          // have timeouts, and their errors are logged.
           {.name = "archive",
            .job = "writes the archive",
            .loop = options_.archive.url.starts_with("file:") && archive_
@@ -581,7 +583,8 @@ Status RunningServer::Stop() {
   ports_.reset();  // the node's last replies to HTTP requests have used it
   if (hooks_.on_audit_log != nullptr) hooks_.on_audit_log(nullptr);
   if (audit_ != nullptr) rpc::AuditLog::Close(std::move(audit_));
-  // A peer's request that came after the node's stop may have posted to it.
+  // A peer's request that arrived after the node had stopped may have posted a
+  // task to the node's loop. That task must run before the node is destroyed.
   if (peers_ != nullptr) RunAndWait(&loop_, [] {});
   logger_->Info("stopped", {{"data-dir", options_.node.data_dir}});
   node_.reset();

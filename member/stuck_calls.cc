@@ -22,7 +22,9 @@ bool IsSerializableRange(std::string_view bytes) {
   return rpc::ParseRequest(bytes, &request).ok() && request.serializable();
 }
 
-// etcd's client gives up a watch after "no leader", but resumes it after this.
+// The error that ends a watch on a stuck member. It is not "no leader", because
+// etcd's client gives up a watch after that error, but resumes it after this
+// one.
 Status StuckWatchError(const StallWatch& stalls) {
   return UnavailableError("etcdserver: this member is stuck: " +
                           stalls.Check().message());

@@ -11,17 +11,18 @@
 
 // What clients get from a member that is stuck, as when its disk hangs.
 //
-// If it has peers, it sends its clients to them. It refuses writes and
-// linearizable reads, which would only time out, as a member without a leader
-// does. It also ends its watches, which would be silent. It still renews leases
-// and serves serializable reads, because those may need no disk.
+// If the member has peers, it makes its clients switch to them. Like a member
+// without a leader, it refuses writes and linearizable reads, which would only
+// time out. It also ends its watches, which would deliver no events. It still
+// renews leases and serves serializable reads, because those may need no disk.
 //
 // A single member lets its calls wait, because they have nowhere else to go.
 //
 // The node and `stalls` outlive the methods and `timer`.
 namespace strata::member {
 
-// Also adds the stall to the errors of Maintenance.Status.
+// Wraps `methods` so that they refuse calls as described above, and adds the
+// stall to the errors that Maintenance.Status reports.
 void RefuseCallsWhileStuck(const StallWatch* stalls, const server::Node* node,
                            std::vector<rpc::UnaryMethod>* methods);
 

@@ -9,15 +9,18 @@
 namespace strata::console {
 namespace {
 
-// More would stall the browser.
+// A patch is truncated to this many lines, because more would stall the
+// browser.
 constexpr int kPatchLines = 2000;
-// The console serves one request at a time, so it can have this much without a
-// charge. Small values are then shown even while the budget is exhausted.
+// A request may use this much memory without reserving it from the budget,
+// which is safe because the console serves one request at a time. Small values
+// are then shown even while the budget is exhausted.
 constexpr uint64_t kUnchargedBytes = 1 << 20;
-// A result exists as a string, and with escapes in a response that grows.
+// A result needs this many times its size in memory: it exists as a string, and
+// again with escapes in a response buffer that grows.
 constexpr uint64_t kResultCopies = 4;
 
-// Returns the number of lines that it removes.
+// Truncates `patch` to kPatchLines, and returns the number of lines removed.
 int64_t CutPatch(std::string* patch) {
   size_t end = 0;
   for (int i = 0; i < kPatchLines && end < patch->size(); ++i)
@@ -40,8 +43,8 @@ bool Decoder::Reserve(uint64_t bytes) {
 StatusOr<nlohmann::json> Decoder::ParseRequest(const std::string& body) {
   if (!Reserve(readable::MemoryToParseJson(body)))
     return server::OutOfMemoryError();
-  // Not the ordered Json: while it parses, it copies nested values
-  // recursively, and searches all earlier fields for each new one.
+  // This avoids our order-preserving Json type, whose parser copies nested
+  // values recursively, and searches all earlier fields for each new one.
   auto json = nlohmann::json::parse(body, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object())
     return InvalidArgumentError("the request is not a JSON object");

@@ -17,29 +17,31 @@
 
 namespace strata::console {
 
-// Decodes what users have stored or sent, for one request. That can take a
-// hundred times the size of the input, so each method first reserves the memory
-// from the clients' budget, and does without the decoding if that fails. The
-// reservation lasts until the object is destroyed. Used by one thread.
+// Decodes what users have stored or sent, for one request of the console.
+// Decoding can take a hundred times the size of the input. So each method first
+// reserves that memory from the budget for clients' requests, and skips the
+// decoding if the reservation fails. The reservation lasts until the object is
+// destroyed. Used by one thread.
 //
 // tests/checks/ban_check.py keeps the rest of a member from calling the
 // decoders of readable/ directly.
 class Decoder {
  public:
-  // `account` may be null: there is no budget.
+  // If `account` is null, the memory is not limited.
   explicit Decoder(std::shared_ptr<server::ConnectionBudget> account)
       : budget_(std::move(account)) {}
 
   // Fails unless `body` is a JSON object.
   StatusOr<nlohmann::json> ParseRequest(const std::string& body);
-  // The value's form, and its text if the page cannot show the bytes
-  // themselves. Without the memory, the page shows those.
+  // Returns the value's format, and a readable text if the web page cannot show
+  // the raw bytes. If the memory cannot be reserved, the value is not decoded.
   Json DescribeValue(const std::string& value, readable::Reveal reveal);
-  // The beginning of readable::Patch as "patch", and the number of
-  // "more_lines". Without the memory, the patch is a line that says so.
+  // Returns the first lines of readable::Patch as "patch", and the number of
+  // omitted lines as "more_lines". If the memory cannot be reserved, the patch
+  // is one line that says so.
   Json DescribePatch(readable::OptionalValue before,
                      readable::OptionalValue after, readable::Reveal reveal);
-  // These two return nullopt without the memory.
+  // Compare and IsTerminating return nullopt if the memory cannot be reserved.
   std::optional<readable::ObjectChange> Compare(readable::OptionalValue before,
                                                 readable::OptionalValue after);
   std::optional<bool> IsTerminating(std::string_view value);
@@ -48,7 +50,7 @@ class Decoder {
   bool Reserve(uint64_t bytes);
 
   server::CallBudget budget_;
-  uint64_t kept_bytes_ = 0;  // for the results so far
+  uint64_t kept_bytes_ = 0;  // memory for the results returned so far
 };
 
 }  // namespace strata::console

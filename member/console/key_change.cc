@@ -12,7 +12,8 @@ namespace {
 
 // Kubernetes deletes an object in several revisions. A revert of the last would
 // restore it as terminating, and one of the first conflicts with the others.
-// Without the memory to find that out, no command is safe to suggest.
+// Returns "" if the decoder lacks the memory to tell whether the object is
+// terminating, because no command is then safe to suggest.
 const char* UndoOf(const ChangedValues& values, Decoder* decoder) {
   if (!values.before) return "revert";
   const std::optional<bool> was = decoder->IsTerminating(*values.before);
@@ -22,7 +23,7 @@ const char* UndoOf(const ChangedValues& values, Decoder* decoder) {
   return (values.after ? *is && !*was : *was) ? "before_deletion" : "revert";
 }
 
-// Nullopt if memory is lacking.
+// Returns nullopt if the decoder cannot reserve the memory for the comparison.
 std::optional<readable::ObjectChange> TryCompare(const ChangedValues& values,
                                                  Decoder* decoder) {
   if (values.before_unknown || (!values.before && !values.after))

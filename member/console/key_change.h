@@ -46,7 +46,8 @@ struct ChangedValues {
   // kubectl's KIND/NAME, "namespace" and "root".
   Json Classify(const std::string& etcd_prefix, std::string_view key,
                 Decoder* decoder) const;
-  // The default if the previous value is unknown, or memory is lacking.
+  // Returns an empty ObjectChange if the previous value is unknown, or if the
+  // decoder cannot reserve the memory.
   readable::ObjectChange Compare(Decoder* decoder) const;
 
   std::optional<std::string> before = std::nullopt;

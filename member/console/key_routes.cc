@@ -353,7 +353,9 @@ class KeyExchange : public rpc::HttpHandler,
   void OnDone() override { gone_ = true; }
 
  private:
-  // The transport charges for the response once the decoder is gone.
+  // The decoder's reservation of memory ends when this returns. The response is
+  // still accounted for, because the HTTP transport then counts it against the
+  // clients' memory budget.
   rpc::HttpResponse Serve(
       const StatusOr<server::KeptCredentials>& caller) const {
     Decoder decoder(request_.account);
@@ -373,7 +375,8 @@ class KeyExchange : public rpc::HttpHandler,
   const std::shared_ptr<rpc::HttpSink> sink_;
   server::CallBudget body_budget_;
   std::string body_;
-  bool refused_ = false;  // the body does not fit into the budget
+  // Set if the request's body does not fit into the clients' memory budget.
+  bool refused_ = false;
   std::atomic<bool> gone_ = false;
 };
 
