@@ -19,7 +19,8 @@ typedef struct strata_selection {
   strata_bytes by;         // with NULL `data`: any author
   strata_bytes user;       // likewise
   const char* page_token;  // NULL or "": the first page
-  // Libraries up to 1.3.0 refuse these three with STRATA_INVALID_ARGUMENT.
+  // Libraries up to 1.3.0 refuse a selection that sets any of the next three
+  // fields, with STRATA_INVALID_ARGUMENT.
   const strata_bytes* component;      // NULL or empty: all keys
   const strata_bytes* skip_prefixes;  // an array of at most 64
   size_t skip_prefix_count;

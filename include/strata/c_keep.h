@@ -8,7 +8,8 @@
 // While a member is etcd or a Strata before 1.2, changes of rules and purges
 // fail with the reason "keep_unsupported".
 
-// As a rule's `max_bytes`, this or any larger number means no budget.
+// A rule whose `max_bytes` is this number, or any larger one, has no limit on
+// the disk space of its kept history.
 #define STRATA_KEEP_BYTES_UNLIMITED ((uint64_t)1 << 62)
 
 #ifdef __cplusplus
@@ -50,9 +51,10 @@ typedef struct strata_gap_list {
   int more;  // there may be others, from the last one's `end` on
 } strata_gap_list;
 
-// Adds or replaces the rule of a prefix. An `age_ms` of 0 keeps nothing, and
-// INT64_MAX discards nothing for its age. `max_bytes` applies even then: 0
-// means 1 GiB, and STRATA_KEEP_BYTES_UNLIMITED means no budget.
+// Adds or replaces the rule that says how long the keys under `prefix` keep
+// their old versions. An `age_ms` of 0 keeps nothing, and with INT64_MAX no
+// version is discarded for its age. `max_bytes` limits the disk space even
+// then: 0 means 1 GiB, and STRATA_KEEP_BYTES_UNLIMITED means no limit.
 const strata_error* strata_keep(strata_db* db, strata_bytes prefix,
                                 int64_t age_ms, uint64_t max_bytes);
 const strata_error* strata_remove_keep_rule(strata_db* db, strata_bytes prefix);

@@ -86,8 +86,9 @@ class ChangeIterator {
   // compaction has removed changes that were not read yet. No change is ever
   // skipped silently.
   const Status& status() const { return status_; }
-  // The end of the whole span, also if a limit ends this page earlier. Continue
-  // after it only once next_page_token() is empty.
+  // The last revision of the whole requested span, even if `limit` ends this
+  // page earlier. To miss no change, continue after this revision only once
+  // next_page_token() is empty.
   Revision until() const { return until_; }
   // Once the limit has ended the iteration: where the next page, which may be
   // empty, begins. Otherwise empty. It is short, safe in a URL, names no key,

@@ -14,8 +14,8 @@
 namespace strata {
 
 inline constexpr uint64_t kKeepBytesDefault = uint64_t{1} << 30;
-// This budget, or any larger one, means none. To older releases it is a size
-// that no disk reaches.
+// A KeepRule whose `max_bytes` is this number, or any larger one, has no limit
+// on its disk space. Older releases read it as a size that no disk reaches.
 inline constexpr uint64_t kKeepBytesUnlimited = uint64_t{1} << 62;
 inline constexpr size_t kKeepRulesMax = 1024;
 inline constexpr size_t kKeepPrefixBytesMax = 1024;
@@ -31,15 +31,17 @@ struct KeepRule {
   // nothing. With Duration::max() no version is discarded for its age, but
   // `max_bytes` and a full disk still discard the oldest versions.
   Duration age = {};
-  // Beyond this compressed size the oldest versions go, first those of a key or
-  // prefix that takes most of it. 0: kKeepBytesDefault. For no budget, set
-  // kKeepBytesUnlimited. It needs an `age`.
+  // The rule's budget: the most disk space that its compressed versions may
+  // take. Beyond it the oldest versions are discarded, first those of a key or
+  // prefix that takes most of the space. 0 means kKeepBytesDefault, and
+  // kKeepBytesUnlimited means no limit. A rule that sets this needs an `age`.
   uint64_t max_bytes = 0;
 };
 
 // A rule, and what it holds.
 struct KeptPrefix {
-  // If it has an age, its `max_bytes` is the budget in force, and never 0.
+  // If the rule has an age, its `max_bytes` is the size limit that is in force.
+  // A default limit is reported as its number of bytes, and never as 0.
   KeepRule rule = {};
   // The history is complete from here on. The time is unset if it is unknown,
   // or if the store has had no write.

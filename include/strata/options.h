@@ -163,8 +163,8 @@ struct DbOptions {
   uint64_t replication_snapshot_bytes = 64 << 20;
 
   // Continuous backup. Requires the btree backend, and cannot be combined with
-  // in_memory, read_only or replication. Close uploads the remaining changes,
-  // for up to ten seconds; it succeeds even if that fails.
+  // in_memory or read_only. Close uploads the remaining changes, for up to ten
+  // seconds; it succeeds even if that fails.
   // Failures are logged as warnings; without a `logger`, to stderr.
   ArchiveOptions archive = {};
 
@@ -209,10 +209,10 @@ struct DbOptions {
   // own place in the database. The copies are not compressed, and make writes
   // slower. Unset: 128, or 0 with `compression` or the leveldb backend.
   //
-  // Any limit opens any store. If the option is set, the existing index files
-  // are rewritten for it in the background, or by Shrink(). If it is not set,
-  // larger copies remain until their files are merged. Ignored with in_memory.
-  // See docs/tuning.md.
+  // A store can be opened with any limit, whichever limit it was written with.
+  // If the option is set, the existing index files are rewritten for it in the
+  // background, or by Shrink(). If it is not set, larger copies remain until
+  // their files are merged. Ignored with in_memory. See docs/tuning.md.
   std::optional<uint64_t> index_value_bytes = std::nullopt;
 };
 

@@ -29,7 +29,7 @@ namespace strata {
 // of them throws, that member stops with an error.
 class StateMachine {
  public:
-  // Writes one state to the stream. See Snapshot.
+  // A function that writes the state that Snapshot has captured to `out`.
   using Saver = std::function<Status(std::ostream& out)>;
 
   virtual ~StateMachine() = default;
@@ -66,8 +66,9 @@ struct RaftGroupOptions {
   // knows the members. Keep them here all the same, because a member that is
   // alone in this map and finds an empty directory founds a new group.
   std::map<std::string, std::string> peers = {};
-  // A new directory joins the group that runs at `peers`, and founds none.
-  // AddMember admits it, before or after its start.
+  // If true, a member with a new directory joins the group that runs at
+  // `peers`, instead of founding a group. Call AddMember in that group to admit
+  // the member, before or after it starts.
   bool join = false;
   // The "host:port" to listen on, if that differs from peers[name].
   std::string listen = {};
@@ -79,24 +80,25 @@ struct RaftGroupOptions {
   std::string key_file = {};
   std::string ca_file = {};
 
-  // Members elect a new leader after one to two times this much silence.
+  // The members elect a new leader when they have not heard from the current
+  // one for one to two times this duration.
   Duration election_timeout = std::chrono::seconds(1);
   // How long a call waits for a quorum. A wait for Apply does not count.
   Duration request_timeout = std::chrono::seconds(10);
   // A member takes a snapshot each time that its log has grown by this much.
   uint64_t snapshot_bytes = 64 << 20;
 
-  // Gets the leader's name when that changes, or "" while none is known. The
-  // news may be out of date when it arrives.
+  // Is called with the leader's name when the leader changes, or with "" while
+  // no leader is known. The name may be out of date by the time of the call.
   std::function<void(const std::string& leader)> on_leader = nullptr;
 
-  // Both outlive the member. Without a logger, warnings and errors go to
-  // standard error.
+  // `env` and `logger` must outlive the member. Without a logger, warnings and
+  // errors go to standard error.
   Env* env = Env::Posix();
   Logger* logger = Logger::Null();
 };
 
-// What one member knows. It may lag behind the group.
+// One member's view of its Raft group, which may be out of date.
 struct RaftStatus {
   struct Member {
     std::string name = {};
@@ -132,30 +134,35 @@ class RaftGroup {
       const std::string& directory, const RaftGroupOptions& options,
       StateMachine* machine);
 
-  // Stops the member, and releases its directory. Not from a callback.
+  // Stops the member, and releases its directory. Do not destroy the member
+  // from one of its callbacks.
   virtual ~RaftGroup() = default;
 
-  // Returns what Apply has returned at this member. By then a majority has the
-  // command on its disks. A command is applied at most once, and survives a
-  // change of the leader without an error.
+  // Replicates the command, and returns what StateMachine::Apply has returned
+  // for it at this member. By then a majority has the command on its disks. A
+  // command is applied at most once, and survives a change of the leader
+  // without an error.
   virtual StatusOr<std::string> Propose(std::string_view command) = 0;
-  // The same without waiting. If this returns OK, `done` is called exactly
-  // once. ResourceExhausted if 4,096 such calls or 64 MiB already wait.
-  // Commands that are in flight together may be applied in any order.
+  // Like the Propose above, but does not wait. If this returns OK, `done` is
+  // called exactly once. Returns ResourceExhausted if 4,096 such calls, or 64
+  // MiB of commands, are already waiting. Commands that are in flight together
+  // may be applied in any order.
   virtual Status Propose(std::string_view command, Applied done) = 0;
 
   // Waits until this member has applied every command that was acknowledged
   // anywhere before the call. A read of the state after it is linearizable.
   virtual Status ReadBarrier() = 0;
-  // The same without waiting, and with the rules of the second Propose. `done`
-  // runs between two commands, so it may read the state without a lock.
+  // Like the ReadBarrier above, but does not wait. It has the same limits and
+  // guarantees as the Propose that takes a callback. `done` runs between two
+  // commands, so it may read the state without a lock.
   virtual Status ReadBarrier(std::function<void(const Status&)> done) = 0;
 
   // Adds a member that receives the log but does not vote. Start it with
   // `join`.
   virtual Status AddMember(const std::string& name,
                            const std::string& address) = 0;
-  // Gives that member a vote, once it runs and has received the state.
+  // Makes a member that AddMember has added a voter. The member must be
+  // running, and must have received the state.
   virtual Status PromoteMember(const std::string& name) = 0;
   // A removal is permanent. Refused if too few running voters would remain.
   virtual Status RemoveMember(const std::string& name) = 0;
@@ -163,7 +170,7 @@ class RaftGroup {
 
   virtual RaftStatus GetStatus() const = 0;
 
-  // Hands over the leadership, fails the waiting calls, and closes the port.
+  // Transfers the leadership, fails the waiting calls, and closes the port.
   // When it returns, the machine and the callbacks are no longer in use.
   virtual Status Stop() = 0;
 };

@@ -115,33 +115,37 @@ struct RevertResult {
   std::vector<RevertConflict> skipped = {};  // likewise
   std::vector<UndoChange> changes = {};      // in key order
   std::vector<std::string> locks = {};       // as in UndoResult
-  // False if a revision was skipped or is `uncertain`, or if `made_by` or
-  // `user` matches no revision. Names are compared exactly.
+  // False if a revision was skipped or is listed in `uncertain`, or if the
+  // option `made_by` or `user` matches no revision. Names are compared exactly.
   bool complete = true;
-  // Those of `reverted` that have also changed keys outside the prefix, or may
-  // have. Such keys, for example an index, stay as they are. The prefix is that
-  // of the options, or of a Prefixed Db.
+  // The revisions in `reverted` that have also changed keys outside the prefix,
+  // or may have. Those keys, for example the entries of a secondary index, are
+  // not reverted. The prefix is RevertOptions::prefix, or that of a Prefixed
+  // Db.
   std::vector<Revision> partial = {};
-  // Those of `partial` that lack changes, and are older than a purge. A key
-  // that was deleted and purged leaves no name, so it may have been under the
-  // prefix, and its change is not reverted.
+  // The revisions in `partial` of which the history lacks some changes, and
+  // that are older than a purge. A key that was deleted and purged leaves no
+  // trace of its name, so a missing change may have been under the prefix. Such
+  // a change is not reverted.
   std::vector<Revision> uncertain = {};
 };
 
 // Set `revision`, or else at least one of `made_by`, `user` and `after`.
 struct RevertOptions {
   Revision revision = {};
-  // As `by`, `user`, `after` and `until` in ChangesOptions. A name must not be
-  // empty. For a time, use Db::RevisionAt. A span excludes `after`, so to
-  // include a write at exactly that time, pass it a microsecond less.
+  // These select revisions as `by`, `user`, `after` and `until` do in
+  // ChangesOptions. A name must not be empty. To convert a time to a revision,
+  // use Db::RevisionAt. The span excludes `after`, so to include a write at
+  // exactly that time, pass RevisionAt a microsecond less.
   std::optional<std::string_view> made_by = std::nullopt;
   std::optional<std::string_view> user = std::nullopt;
   Revision after = {};
   Revision until = {};
-  // Reverts only this part of each revision; see RevertResult::partial. A
-  // revision that may have had more changes than can be read is refused
-  // (Reason::kCompacted), unless this is set and the history of the keys under
-  // it has no gap at that revision.
+  // Reverts only the changes of the keys under this prefix; see
+  // RevertResult::partial. If a compaction or a purge may have discarded some
+  // changes of a revision, that revision is refused (Reason::kCompacted),
+  // unless a prefix is set and the history of its keys is known at that
+  // revision.
   std::optional<std::string_view> prefix = std::nullopt;
   bool skip_conflicts = false;  // list those revisions, and revert the others
   bool dry_run = false;

@@ -16,10 +16,10 @@
 namespace strata {
 
 struct WriteAheadLogOptions {
-  // The size of each file, from 64 KiB to 1 GiB. Space is freed in whole files,
-  // and each file takes a descriptor.
+  // The size of each of the log's files, from 64 KiB to 1 GiB. Space is freed
+  // in whole files, and each file takes a file descriptor.
   uint64_t segment_bytes = 64 << 20;
-  // Both outlive the log.
+  // `env` and `logger` must outlive the log.
   Env* env = Env::Posix();
   Logger* logger = Logger::Null();
 };
@@ -31,22 +31,25 @@ struct WriteAheadLogOptions {
 // that error. Open the log again, and next() tells which records it has.
 class WriteAheadLog {
  public:
-  // An error ends the replay, which then returns it.
+  // Replay calls this for each record. If it returns an error, Replay stops and
+  // returns that error.
   using Visitor =
       std::function<Status(uint64_t position, std::string_view record)>;
 
   static constexpr uint64_t kMaxRecordBytes = 64 << 20;
 
-  // Opens or creates the log, and verifies its records. It cuts off a torn end,
-  // which no Sync had covered. Damage is DataLoss with the file and the offset,
-  // and nothing is changed. One process at a time can have a log open.
+  // Opens or creates the log, and verifies its records. It removes a torn end:
+  // the half-written records that a crash has left after the last Sync. For
+  // other damage it changes nothing, and returns DataLoss with the file and the
+  // offset. One process at a time can have a log open.
   static StatusOr<std::unique_ptr<WriteAheadLog>> Open(
       const std::string& directory, const WriteAheadLogOptions& options = {});
 
   // Syncs, but cannot report an error. Call Sync first.
   virtual ~WriteAheadLog() = default;
 
-  // Buffers the record, and returns its position. It syncs only if 4 MiB wait.
+  // Buffers the record, and returns its position. Append itself syncs only when
+  // 4 MiB of records are buffered.
   virtual StatusOr<uint64_t> Append(std::string_view record) = 0;
   // Makes all records durable that were appended before the call. Threads that
   // call this together share one write and one sync.
@@ -62,7 +65,8 @@ class WriteAheadLog {
   // The log has the records from first() to next() - 1.
   virtual uint64_t first() const = 0;
   virtual uint64_t next() const = 0;
-  // Where Open has cut off a torn end, for a message; empty if it has not.
+  // Describes the half-written end that Open has removed from the log, as text
+  // for a message. Empty if Open has removed nothing.
   virtual const std::string& torn_end() const = 0;
 };
 
