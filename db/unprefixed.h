@@ -7,7 +7,9 @@
 
 namespace strata::api {
 
-// The Db behind the results of Prefixed and Db::By. Any other Db is its own.
+// Finds the underlying Db of a wrapper that Prefixed or Db::By has returned,
+// and the prefix that the wrappers add. For any other Db, it finds that Db
+// itself.
 struct Unprefixed {
   static Unprefixed Of(Db* outer) {
     Unprefixed found = {.db = outer};
@@ -22,7 +24,8 @@ struct Unprefixed {
 
   Db* db = nullptr;
   std::string prefix = {};  // that the outer Db adds to each key
-  // False for a program's own subclass, which may change the keys further.
+  // Whether `prefix` is all that is done to a key. False for a program's own
+  // subclass of Db, which may change the keys further.
   bool keys_are_exact = false;
 };
 

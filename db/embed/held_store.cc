@@ -41,8 +41,9 @@ class IntactPageReader final : public PageReader {
   const WeakStore store_;
 };
 
-// Adds ReadOnlyStore::CheckIntact to the reads of a view, which keeps the store
-// alive until the Db is closed.
+// Wraps a view of a read-only store, and checks after each read that etcd has
+// not overwritten the files (ReadOnlyStore::CheckIntact). The wrapped view
+// keeps the store alive until the Db is closed.
 class IntactView final : public ViewSource {
  public:
   IntactView(std::unique_ptr<ViewSource> view, WeakStore store)
@@ -75,7 +76,8 @@ class IntactView final : public ViewSource {
   const WeakStore store_;
 };
 
-// Like IntactView, for changes. `view` keeps their store alive.
+// Wraps a list of changes, and checks after each read that etcd has not
+// overwritten the read-only store's files. `view` keeps that store alive.
 class IntactChanges final : public ChangeSource {
  public:
   IntactChanges(std::unique_ptr<ViewSource> view,

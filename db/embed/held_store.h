@@ -28,8 +28,9 @@ class HeldStore {
   const engine::Store& operator*() const { return *store_; }
   const engine::Store* operator->() const { return store_; }
 
-  // The results of these may outlive the read, and the Db that owns `pins` and
-  // `calls`. REQUIRES: a Call
+  // The views and iterators that these return may outlive the read, and even
+  // the Db that owns `pins` and `calls`. REQUIRES: the caller holds a Call,
+  // which keeps the Db from closing.
   StatusOr<ReadView> NewView(ViewPins* pins, Revision revision) const;
   ChangeIterator NewChanges(ViewPins* pins, std::shared_ptr<CallGate> calls,
                             const ChangesOptions& options) const;
@@ -39,18 +40,21 @@ class HeldStore {
   std::shared_ptr<engine::PinnedReader> Pin() const;
 
   const engine::Store* const store_;
-  const CurrentStore::Pointer* const read_only_ = nullptr;  // null: a node's
+  // Null if the store belongs to a node, and so is not read-only.
+  const CurrentStore::Pointer* const read_only_ = nullptr;
 };
 
-// Returns body(a HeldStore), which is a StatusOr or an iterator.
+// Calls `body` with a HeldStore for `store`, and returns its result, which is a
+// StatusOr or an iterator.
 template <typename Body>
 [[gnu::always_inline]] inline auto WithStore(const engine::Store& store,
                                              const Body& body) {
   return body(HeldStore(&store));
 }
 
-// The same for the latest state of a read-only store. A StatusOr must own its
-// bytes, because they are checked only once.
+// Calls `body` with the latest state of a read-only store. A StatusOr that
+// `body` returns must own its bytes, because only one check, right after the
+// read, verifies that etcd has not overwritten the files.
 template <typename Body>
 [[gnu::always_inline]] inline auto WithStore(const CurrentStore& current,
                                              const Body& body) {
@@ -58,7 +62,7 @@ template <typename Body>
   const StatusOr<CurrentStore::Pointer> latest = current.Latest();
   Result result =
       latest.ok() ? body(HeldStore(&*latest)) : Result(latest.status());
-  // An iterator does this check itself.
+  // A result without ok() is an iterator, which calls CheckIntact itself.
   if constexpr (requires { result.ok(); }) {
     if (latest.ok()) {
       Status intact = (*latest)->CheckIntact();

@@ -139,7 +139,8 @@ void NodeDb::AwaitCompaction() {
 // ends it. It does wait for `progress`, which may use the caller's stack.
 StatusOr<ShrinkProgress> NodeDb::Shrink(
     std::function<bool(const ShrinkProgress&)> progress) {
-  // This call may still be returning when the Db is destroyed.
+  // The Db may be destroyed while this call is still returning, so the call
+  // shares ownership of the gate that tells it whether the Db is closed.
   const std::shared_ptr<CallGate> calls = shared_calls();
   const auto reached = std::make_shared<Reply<StatusOr<ShrinkProgress>>>();
   {

@@ -214,7 +214,8 @@ class NodeDb : public StoreDb<NodeDb> {
   std::atomic<bool> replicated_ = false;
   // Used only inside a Call; node_ also under node_mutex_.
   server::Node* node_ = nullptr;
-  const engine::Store* store_ = nullptr;  // saves each read a virtual call
+  // The node's store, cached here to save each read a virtual call.
+  const engine::Store* store_ = nullptr;
   server::Expirer* expirer_ = nullptr;
   CombiningLoop* loop_ = nullptr;
   Loop* flusher_ = nullptr;
@@ -237,8 +238,9 @@ class NodeDb : public StoreDb<NodeDb> {
   Revision last_revision_ GUARDED_BY(node_mutex_);  // once node_ is null
 };
 
-// Only reads.cc compiles the reads. Otherwise the linker might choose the copy
-// of a subclass's file, which may be compiled with less optimization.
+// Only reads.cc instantiates the reads of StoreDb. Otherwise the linker might
+// choose the copy in a subclass's file, which may be compiled with less
+// optimization.
 extern template class StoreDb<NodeDb>;
 
 // If `error` says that the directory belongs to a cluster, adds `hint` to it.

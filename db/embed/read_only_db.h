@@ -18,8 +18,8 @@ namespace strata::embed {
 StatusOr<std::unique_ptr<Db>> OpenReadOnly(const std::string& directory,
                                            const DbOptions& options);
 
-// Such a Db on the store that `current` already has. Refresh, Watch, Snapshot
-// and the calls about leases must not be called.
+// Returns a read-only Db on the store that `current` already has open. Refresh,
+// Watch, Snapshot and the calls about leases must not be called on that Db.
 std::unique_ptr<Db> NewReadOnlyDb(server::ReadOnlyOptions options,
                                   uint64_t max_txn_ops,
                                   std::shared_ptr<CurrentStore> current);

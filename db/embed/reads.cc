@@ -1,4 +1,5 @@
-// What the reads of a NodeDb wait for, and the reads that need its node.
+// The waits that precede each read of a NodeDb, and those of its reads that
+// need the node and not only the store.
 #include <memory>
 #include <vector>
 
@@ -38,7 +39,8 @@ StatusOr<ReadView> NodeDb::NewLocalView() const {
 
 StatusOr<DbStats> NodeDb::GetStats() const {
   return ReadKeyless([this](HeldStore store) {
-    // The sizes matter most when the store cannot be written.
+    // Deleting expired keys fails if the store cannot be written. Ignore that
+    // error, because the user needs the sizes most in just that case.
     AwaitExpiry(kAllKeys, options_.local_reads).IgnoreError();
     return StatusOr(StatsOf(*store));
   });

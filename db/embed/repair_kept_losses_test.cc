@@ -46,8 +46,8 @@ TEST_F(RepairLossesTest, APurgedPastWhoseMarkIsLostIsNotAnAbsentKey) {
   EXPECT_EQ(RangeAt(db.get(), "", leaked + 1), "password=rotated ");
 }
 
-// The backup of a compressed store has no links from its pages to their
-// children.
+// In the backup of a compressed store, a page of the B+tree does not record the
+// checksums of its children. A flipped bit must still not cost a whole page.
 TEST_F(RepairLossesTest, OneBitOfABackupDoesNotCostItsPageOfKeptHistory) {
   const auto db =
       Db::Open("/first", {.env = &env_, .compression = Compression::kZstd})
@@ -57,7 +57,9 @@ TEST_F(RepairLossesTest, OneBitOfABackupDoesNotCostItsPageOfKeptHistory) {
   CHECK_OK(db->Put("conf", "first"));
   CHECK_OK(db->Put("conf", "second"));
   Random random(1);
-  for (int i = 0; i < 60; ++i)  // gives the table one page of its own
+  // Write enough versions that the table of kept history gets a page of its
+  // own.
+  for (int i = 0; i < 60; ++i)
     CHECK_OK(db->Put("logs", std::to_string(random.Next())));
   CHECK_OK(db->Compact(db->revision()));
   CHECK_OK(db->Shrink());
@@ -77,7 +79,9 @@ TEST_F(RepairLossesTest, ALostJournalLeavesTheMarksOnItsPageInForce) {
   CHECK_OK(db->Put("password", "hunter2"));
   CHECK_OK(db->Put("password", "rotated"));
   Random random(1);
-  for (int i = 0; i < 60; ++i)  // gives the table one page of its own
+  // Write enough versions that the table of kept history gets a page of its
+  // own.
+  for (int i = 0; i < 60; ++i)
     CHECK_OK(
         db->Put(i % 2 == 0 ? "conf" : "user", std::to_string(random.Next())));
   CHECK_OK(db->Purge({.key = "password"}));
@@ -90,8 +94,10 @@ TEST_F(RepairLossesTest, ALostJournalLeavesTheMarksOnItsPageInForce) {
   EXPECT_EQ(RangeAt(db.get(), "", Revision(3)), "password=rotated ");
 }
 
-// A free page has the purged version. Without the recorded sizes, the repair
-// cannot trust the journal, and only the key's mark shows the purge.
+// A free page still has the purged version. The test damages the row with the
+// sizes of kept history, so the repair cannot trust the journal, which lists
+// the kept changes. Only the row that marks the key as purged then shows the
+// purge.
 TEST_F(RepairLossesTest, APurgedVersionDoesNotReturnFromAFreePage) {
   page_bytes_ = 4096;
   auto db = Open("/first");
@@ -99,7 +105,9 @@ TEST_F(RepairLossesTest, APurgedVersionDoesNotReturnFromAFreePage) {
   const Revision leaked = db->Put("password", "hunter2")->revision;
   CHECK_OK(db->Put("password", "rotated"));
   Random random(1);
-  for (int i = 0; i < 60; ++i)  // gives the table one page of its own
+  // Write enough versions that the table of kept history gets a page of its
+  // own.
+  for (int i = 0; i < 60; ++i)
     CHECK_OK(db->Put("other", std::to_string(random.Next())));
   CHECK_OK(db->Compact(db->revision()));
   CHECK_OK(db->Shrink());
@@ -120,8 +128,9 @@ TEST_F(RepairLossesTest, APurgedVersionDoesNotReturnFromAFreePage) {
             std::vector<std::string>{"rotated"});
 }
 
-// Only an unkept key changes at every third revision, so the store must
-// conclude from the journal's silence that the kept keys were the same then.
+// At every third revision, only a key without a rule changes. The journal,
+// which lists the kept changes, has no entry for those revisions, and the store
+// must conclude that the kept keys were unchanged then.
 TEST_F(RepairLossesTest, LostVersionsOfOneKeyLeaveTheOthersReadableByTime) {
   auto db = Open("/first");
   CHECK_OK(db->Keep({"conf/", Duration::max()}));
@@ -148,7 +157,8 @@ TEST_F(RepairLossesTest, LostVersionsOfOneKeyLeaveTheOthersReadableByTime) {
   }
 }
 
-// The deadline table has no block any more, and only kept history has the TTL.
+// The table of deadlines no longer has the old version's deadline, so the
+// repair must take it from kept history.
 TEST_F(RepairLossesTest, AKeptVersionKeepsItsDeadline) {
   auto db = Open("/first");
   CHECK_OK(db->Keep({"token", Duration::max()}));
@@ -191,8 +201,9 @@ TEST_F(RepairLossesTest, AKeptVersionKeepsItsDeadlineWithoutThatTable) {
             put.deadline);
 }
 
-// The log has a change of rules that was made after a purge. The table of kept
-// history is lost or ahead of it, and so are the times.
+// The write-ahead log has a new rule that was set after a purge. The damage
+// leaves the tables of kept history and of times either lost, or newer than the
+// point from which the repair replays that log.
 class LostRulesTest : public RepairLossesTest {
  protected:
   void SetUp() override {
@@ -211,7 +222,8 @@ class LostRulesTest : public RepairLossesTest {
       first_value_ = history.at(0).kv->value;
       first_time_ = history.at(0).time.value();
     }
-    // The index files show the compaction, and a smaller store has none.
+    // The repair learns of the compaction from the index files. Add many keys,
+    // because a small store writes no index file.
     WriteBatch batch;
     for (int i = 0; i < 20'000; ++i) batch.Put(Numbered("other/", i), "");
     CHECK_OK(db->Write(batch));
@@ -219,7 +231,8 @@ class LostRulesTest : public RepairLossesTest {
     CHECK_OK(db->Compact(db->revision()));
     CHECK_OK(db->Shrink());
     CHECK_OK(db->Close());
-    WipePagesWith("alarm");  // every root
+    // Each root page of the database has the name of the table "alarm".
+    WipePagesWith("alarm");
     for (const size_t meta : {0, 1}) WipePage(meta);
   }
 
@@ -262,7 +275,8 @@ TEST_F(LostRulesTest, NoFloorGetsTheTimeOfAnEarlierEntry) {
   }
 }
 
-// Without a root, only the index files show how far the store was compacted.
+// With every root page of the database lost, only the index files show how far
+// the store was compacted.
 TEST_F(RepairLossesTest, ADeleteWithoutItsPutProvesACompaction) {
   const auto old = Open("/old");
   CHECK_OK(old->Put("password", "hunter2"));
@@ -280,8 +294,9 @@ TEST_F(RepairLossesTest, ADeleteWithoutItsPutProvesACompaction) {
   EXPECT_EQ(RangeAt(Open("/new").get(), "password", later), "refused");
 }
 
-// Two rules keep conf/ and logs/ from revision kFloor on. Each key has a
-// version from before that, which the journal does not list.
+// Two rules keep the history of conf/ and logs/ from revision kFloor on. Each
+// key also has a version from before that revision, which the journal (the list
+// of kept changes) does not have.
 class KeptLossesTest : public RepairLossesTest {
  protected:
   static constexpr int kKeys = 10;
@@ -366,8 +381,9 @@ class KeptLossesTest : public RepairLossesTest {
     EXPECT_EQ(ChangesOf(db, all), ChangesOf(truth_.get(), all));
   }
 
-  // A get fails only for a version that the report names, if it names them all.
-  // No read is wrong. Returns the number of ranges that were refused.
+  // Checks that no read returns a wrong result. If the repair's report lists
+  // all lost versions, a get may fail only for one of those. Returns the number
+  // of range reads that were refused.
   int ExpectRightOrRefused(Db* db, const RepairReport& report,
                            const char* prefix) {
     int refused = 0;
@@ -487,8 +503,8 @@ TEST_F(KeptLossesTest, NoLostRowOrPageMakesAReadWrong) {
   }
 }
 
-// A hole of the key table may lack changes of any key, but only in its own
-// revisions.
+// A lost part of the key table may have held changes of any key. That must make
+// keys unknown only in the revisions of that part, and not in earlier ones.
 TEST_F(KeptLossesTest, ALaterHoleDoesNotSpreadTheLossOfOneKey) {
   FlipBitIn(RowOf("vlogs/1005"));
   Repair();

@@ -38,7 +38,8 @@ TEST_P(LoggedPutsTest, KeepTheirDeadlinesAndTheirPlaceInTheJournal) {
   CopyToOld(db.get());
   db = Open("/old");
   for (int i = 0; i < 40; ++i) {
-    WriteBatch batch;  // its order is not that of the keys
+    // The batch's keys are deliberately not in key order.
+    WriteBatch batch;
     batch.Put(Numbered("visit/", i), "");
     if (deletes) batch.Delete(Numbered("cart/", i));
     batch.Put(Numbered("token/", i), "abc", std::chrono::hours(1 + i));
@@ -46,7 +47,8 @@ TEST_P(LoggedPutsTest, KeepTheirDeadlinesAndTheirPlaceInTheJournal) {
     CHECK_OK(db->By("shop")->Write(batch));
   }
   CHECK_OK(db->Compact(db->revision()));
-  CHECK_OK(db->Shrink());  // leaves no older state
+  // Shrinking leaves no older state of the database in the file.
+  CHECK_OK(db->Shrink());
   const auto deadlines = DeadlinesOf(db.get());
   const auto changes = ChangesOf(db.get(), {.skip_gaps = true});
   CHECK_OK(db->Close());
@@ -64,7 +66,6 @@ TEST_P(LoggedPutsTest, KeepTheirDeadlinesAndTheirPlaceInTheJournal) {
 
 // --- puts from free pages ---
 
-// The values of a key's history, the newest first.
 TEST_F(RepairLossesTest, ACompactedPutFromAFreePageIsNotSavedAgain) {
   auto db = Open("/first");
   CHECK_OK(db->Keep({"conf", Duration::max()}));
@@ -146,8 +147,8 @@ TEST_F(RepairLossesTest, ALostDeadlineIsReportedDespiteALeaseOrAnUpdate) {
   EXPECT_EQ(ValuesOf(Open("/new").get(), "token/1007").at(0), "renewed");
 }
 
-// If the names of the tables fill two leaves, the first of them looks like a
-// root that has no later tables.
+// If the database's list of tables fills two leaf pages, the first leaf looks
+// like a complete root page of a database that lacks the later tables.
 TEST_F(RepairLossesTest, TheFirstLeafOfTheTableNamesIsNotAWholeRoot) {
   page_bytes_ = 4096;
   const auto old = Open("/old");

@@ -221,7 +221,8 @@ std::string WithoutRootPages(Env* env) {
   return file;
 }
 
-// A rebuilt index has new files a moment before the database names them.
+// When the index is rebuilt, its new files exist a moment before the database
+// refers to them. The repair must not take such files as a sign of lost writes.
 TEST(RepairTest, UnnamedIndexFilesCastNoDoubtOnAStateThatEndsWithTheLog) {
   const Victim victim(1, {});
   const auto env = victim.Copy();
@@ -489,7 +490,8 @@ TEST(RepairTest, KeptVersionsComeBackAndALostOneIsNotAnAbsentKey) {
     Patch(env.get(), kDamagedDb, page * kPage, std::string(64, 'x'));
     const auto report = RepairStore("/old", "/new", {.env = env.get()}).value();
     EXPECT_FALSE(report.complete);
-    // The first two pages lead to the rules. The journal's pages cost nothing.
+    // The first two pages of kept history lead to the rules. Losing a page of
+    // the journal, which only lists the kept changes, loses no version.
     const bool lacks_rules = page == pages[0] || page == pages[1];
     EXPECT_EQ(report.complete_revision == Revision(1), lacks_rules) << page;
     const auto db = OpenOn(env.get(), "/new").value();

@@ -46,7 +46,8 @@ class StorageOptionsTest : public testing::Test {
     }
   }
 
-  // The index has little besides the copies.
+  // Returns whether the index files hold copies of the values. Their size shows
+  // that, because the rest of the index is small.
   bool HasCopies() {
     uint64_t bytes = 0;
     const auto names = env_.List(kIndex);

@@ -26,8 +26,9 @@ namespace strata::embed {
 // The reads of every Db that has a store in this process: NodeDb, ReadOnlyDb
 // and SharedDb. A new read-only call is one more method here.
 //
-// Each read enters the gate, waits until the store may be read, and reads it.
-// `Derived` supplies the store, as one of
+// Each read registers with calls(), so that Close waits for it. It then waits
+// until the store may be read, and reads it. `Derived` supplies the store, as
+// one of
 //
 //   const engine::Store& source() const;
 //   const CurrentStore& source() const;
@@ -118,8 +119,9 @@ class StoreDb : public Db {
   using Call = CallGate::Call;
   static constexpr KeyRange kAllKeys = server::Expirer::kAllKeys;
 
-  // These three return body(a HeldStore), or the error that has prevented it.
-  // The first two are for a result that could show an expired key.
+  // These three call `body` with a HeldStore and return its result, or the
+  // error that has prevented the read. The first two are for reads that could
+  // return an expired key, and so first wait for such keys to be deleted.
   template <typename Body>
   [[gnu::always_inline]] auto ReadKey(std::string_view key, Revision revision,
                                       const Body& body) const {
@@ -136,9 +138,10 @@ class StoreDb : public Db {
     return Read([&] { return derived().BeforeKeylessRead(); }, body);
   }
 
-  // The hooks, which run inside a Call. The first three wait until the store
-  // may be read: until it has caught up with other writers, and has deleted the
-  // overdue keys that the read would see.
+  // The hooks that `Derived` may replace. They run inside a Call, so Close
+  // waits for them. The first three wait until the store may be read: until it
+  // has caught up with other writers, and has deleted the expired keys that the
+  // read would see.
   Status BeforeKeylessRead() const { return Status::Ok(); }
   Status BeforeRead(const KeyRange& /*range*/, Revision /*revision*/) const {
     return Status::Ok();
@@ -146,11 +149,13 @@ class StoreDb : public Db {
   Status BeforeKeyRead(std::string_view key, Revision revision) const {
     return derived().BeforeRead({.key = key}, revision);
   }
-  // See Node::CheckedWallNow.
+  // The wall time by which history ages, if it is known to be trustworthy. See
+  // Node::CheckedWallNow.
   std::optional<int64_t> CheckedWallNow() const { return std::nullopt; }
 
   CallGate* calls() const { return calls_.get(); }
-  // For an object that may outlive the Db.
+  // Shares the gate that counts the calls in progress with an object that may
+  // outlive the Db, such as an iterator.
   const std::shared_ptr<CallGate>& shared_calls() const { return calls_; }
   ViewPins* pins() const { return &pins_; }
 

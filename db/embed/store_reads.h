@@ -14,7 +14,7 @@
 #include "strata/sources.h"
 
 // The reads of a store that are too long for store_db.h, or that views and
-// archives use too. The caller holds a Call.
+// archives use too. The caller holds a Call, which keeps the Db from closing.
 namespace strata::embed {
 
 StatusOr<std::optional<Record>> ReadRecord(const engine::Store& store,

@@ -19,7 +19,10 @@ StatusOr<Revision> Db::Update(std::string_view key, const Edit& edit,
   if (attempts_max < 1) return api::TooManyConflicts(attempts_max);
   std::optional<Revision> unchanged;
   const auto body = [&](Transaction& txn) -> Status {
-    // A caller that sets the attempts gets them all, whoever causes conflicts.
+    // Within an attempt's scope, writes that `edit` makes directly through the
+    // Db are recorded, to detect a transaction that conflicts with itself. A
+    // caller that sets `attempts_max` gets all its attempts, whoever causes the
+    // conflicts, so the scope is then 0, which records nothing.
     const api::AttemptScope scope(
         attempts_max == kUpdateAttemptsMax ? txn.attempt() : 0);
     ASSIGN_OR_RETURN(const std::optional<Record> now, txn.Get(key));

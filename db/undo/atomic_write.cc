@@ -15,12 +15,13 @@
 namespace strata::undo {
 namespace {
 
-// This many attempts are enough to get a turn among competing transactions.
-// Plain writes do not wait for turns, so against them more attempts would only
-// repeat the work.
+// Transactions that conflict with each other take turns, and this many attempts
+// are enough for an undo to get its turn. Plain writes do not wait for turns,
+// so against them more attempts would only repeat the work.
 constexpr int kUndoAttempts = 32;
 // An undo is large, and gets fewer attempts, if it has more changes than
-// kLargeUndoChanges. Guarding kGuardedPerChange keys counts as one change.
+// kLargeUndoChanges. Every kGuardedPerChange keys that the transaction must
+// check for later writes count as one more change.
 constexpr int kLargeUndoAttempts = 10;
 constexpr int64_t kLargeUndoChanges = 1000;
 constexpr int64_t kGuardedPerChange = 16;
@@ -76,8 +77,9 @@ Status AtomicWrite::NoteLimit(const Status& error) {
   return Status::Ok();
 }
 
-// Guards each range by the number of its keys, and asks the store whether it
-// supports that guard, and whether the transaction fits.
+// Counts the keys of each range, so that the transaction can detect a later
+// delete by comparing the count. Also asks the store whether it supports that
+// compare, and whether the transaction fits its limits.
 Status AtomicWrite::CountRanges() {
   ASSIGN_OR_RETURN(const ReadView view, db_.NewView(plan_.from));
   TxnSize size = SizeOfWrites(plan_);
@@ -106,8 +108,9 @@ Status AtomicWrite::CountRanges() {
   return Status::Ok();
 }
 
-// For a store without count guards: guards each key of the ranges by itself. It
-// checks the size first, so that it does not list a range that cannot fit.
+// For a store that cannot compare the number of keys in a range, lists the
+// keys, so that the transaction can compare the revision of each. It checks the
+// store's limits first, so that it does not list a range that cannot fit.
 Status AtomicWrite::ListRanges() {
   TxnSize size = SizeOfWrites(plan_);
   size.compares = keys_.size();
@@ -128,9 +131,10 @@ Status AtomicWrite::ListRanges() {
   return Status::Ok();
 }
 
-// Whether count guards work in a write too. During an upgrade, the member that
-// applies a write may be older than the one that has answered the probe, which
-// is a read. The nested delete never runs, and only makes this request a write.
+// Returns whether the store can compare a range's number of keys in a write
+// too. ProbeLimits has tested that only with a read, and during an upgrade the
+// member that applies a write may be older than the one that served the read.
+// The nested delete never runs, and only makes this request a write.
 StatusOr<bool> AtomicWrite::WriterCounts() const {
   auto never = std::make_unique<TxnRequest>();
   never->failure.emplace_back(DeleteRangeRequest{.range = {.key = first_key_}});
@@ -146,9 +150,10 @@ StatusOr<bool> AtomicWrite::WriterCounts() const {
 
 StatusOr<AtomicWrite::Outcome> AtomicWrite::Commit(
     const std::function<Status()>& replan) {
-  // This may be a repeated call. An error may have ended the previous one at
-  // any point, so its conflicts are forgotten, and its guards may be
-  // unfinished.
+  // The caller may be retrying after an error, which may have ended the
+  // previous Commit at any point. So forget the conflicts that it found. If it
+  // failed in Guard, which prepares the compares that detect other writers, run
+  // Guard again.
   std::ranges::replace(outcome_.fates, Fate::kConflict, Fate::kPending);
   outcome_.conflicts.clear();
   if (!guarded_ && obstacle_.empty()) RETURN_IF_ERROR(Guard());
@@ -241,8 +246,9 @@ void AtomicWrite::Buffer(Transaction& txn, int64_t now) const {
 // --- conflicts ---
 
 // Is called after a commit has failed, and prepares another attempt. If the
-// keys that others have written do not affect the plan, it only renews the
-// guards. Otherwise it calls `replan`, or returns false if that is null.
+// keys that others have written do not affect the plan, it only updates the
+// transaction's compares to the current revision. Otherwise it calls `replan`,
+// or returns false if that is null.
 StatusOr<bool> AtomicWrite::Recover(const std::function<Status()>& replan) {
   ASSIGN_OR_RETURN(const ReadView present, db_.NewView());
   const StatusOr<bool> changed = FindConflicts(present.revision());

@@ -24,8 +24,9 @@ struct WholePlan {
   bool keep_new = false;
 };
 
-// Writes a plan as a transaction that has read all of its ranges, for Db::Undo
-// and for `stratactl undo`. Used by one thread.
+// Writes the plan of an undo as one transaction, for Db::Undo and for
+// `stratactl undo`. The transaction has guards: compares that make it fail if a
+// selected key has changed since the plan was made. Used by one thread.
 //
 // Two compares guard a range. Say the plan has seen 500 keys under app/ at
 // revision 9. A put since then leaves a key that is newer than 9, and a delete
@@ -44,7 +45,8 @@ class AtomicWrite {
 
   explicit AtomicWrite(Db* db) : db_(*db) {}
 
-  // Replaces the previous plan, and reads what is needed to guard the new one.
+  // Replaces the previous plan, and reads the key counts and revisions that the
+  // transaction will compare to detect later writes.
   Status Prepare(WholePlan plan);
   // Declares that the plan cannot be one transaction. `why` is its obstacle().
   void Prevent(std::string why) { obstacle_ = std::move(why); }
@@ -73,8 +75,9 @@ class AtomicWrite {
 
   Db& db_;
   WholePlan plan_;
-  // The first key that the plan writes, or empty. Probes name it, because the
-  // user has permission for it.
+  // The first key that the plan writes, or empty. The requests that only test
+  // the store's limits and features use this key, because the user has
+  // permission for it.
   std::string_view first_key_;
   std::string obstacle_;
   bool guarded_ = false;  // the last Guard has succeeded
@@ -82,8 +85,9 @@ class AtomicWrite {
   // The arguments of Attempt::NoteRange and NoteKey.
   std::vector<std::pair<KeyBounds, int64_t>> ranges_;
   std::vector<std::pair<std::string, Revision>> keys_;
-  // The keys that were created after the plan was made, and that `keep_new`
-  // spares. Further changes of them are no conflict either.
+  // The keys that were created after the plan was made, and that the undo does
+  // not delete because `keep_new` is set. Further changes of those keys are not
+  // conflicts either.
   std::set<std::string, std::less<>> new_keys_;
   Outcome outcome_;
 };

@@ -14,9 +14,9 @@ namespace {
 // revisions between them costs about as much as another call.
 constexpr int64_t kSharedReadRevisions = 32;
 
-// Returns how many of the revisions, from the newest on, are not compacted. A
-// purge compacts too, so those have lost no change. Usually that is true of all
-// of them, so the search begins with the oldest.
+// Returns how many of the revisions, from the newest on, are not compacted.
+// Those revisions have lost no change, because a purge also compacts. Usually
+// none of the revisions is compacted, so the search begins with the oldest.
 StatusOr<size_t> CountRecent(const Db& db, const std::string& key,
                              std::span<const Extent> extents) {
   size_t low = 0;
@@ -34,7 +34,8 @@ StatusOr<size_t> CountRecent(const Db& db, const std::string& key,
 }
 
 // Counts the changes of all keys in some neighboring revisions. A compacted
-// revision is whole if its changes are numbered 1 to n, and the n-th ends it.
+// revision has lost no change if its changes are numbered 1 to n, and the n-th
+// is marked as the revision's last.
 Status MeasureNeighbors(Db* db, ChangesOptions all, std::span<Extent> extents) {
   all.after = extents.back().revision - 1;
   all.until = extents.front().revision;
@@ -69,7 +70,8 @@ Status MeasureEach(Db* db, const ChangesOptions& all,
     RETURN_IF_ERROR(read);
     extents = extents.subspan(count);
   }
-  // These are left only if the user may not read all keys.
+  // Revisions remain unmeasured only if the user may not read all keys. Assume
+  // the worst for them.
   for (Extent& extent : extents) {
     extent.may_have_more = true;
     extent.lacks_changes |= all.skip_gaps;

@@ -10,8 +10,9 @@
 // Finds out whether a revision had more changes than a revert has read.
 namespace strata::undo {
 
-// Say revision 5 has put item/tea and then index/tea, and a revert has read the
-// changes under item/. It has selected 1 change, and the revision:
+// How much of one revision a revert has read. Say revision 5 has put item/tea
+// and then index/tea, and a revert has read the changes under item/. It has
+// selected 1 change, and the revision:
 //
 //   is not compacted, or rules keep both keys    has 2 changes
 //   is compacted, and no rule keeps index/       lacks changes
@@ -23,15 +24,17 @@ struct Extent {
 
   Revision revision = {};
   uint32_t selected = 0;  // the changes that the revert has read
-  // It has changes of keys that were not selected, or the user may not look.
+  // The revision has also changed keys that the revert has not selected, or the
+  // user lacks the permission to find out.
   bool may_have_more = false;
-  // It is compacted, and its readable changes are not provably all that it had.
+  // The revision is compacted, and the changes that can still be read may not
+  // be all that it had.
   bool lacks_changes = false;
 };
 
-// Sets the two flags, but never clears one. `extents` has the newest revision
-// first. REQUIRES: their changes were read from `db` with `options`, before
-// this call.
+// Sets `may_have_more` and `lacks_changes` of each extent where they apply, but
+// never clears them. `extents` has the newest revision first. REQUIRES: the
+// selected changes were read from `db` with `options`, before this call.
 Status MeasureRevisions(Db* db, const RevertOptions& options,
                         std::span<Extent> extents);
 

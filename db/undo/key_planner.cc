@@ -18,7 +18,8 @@ namespace {
 // Plans the change that takes each key of some ranges back to its past state.
 class KeyPlanner {
  public:
-  // The views keep a compaction from discarding the two revisions.
+  // The views `past` and `present` keep a compaction from discarding the two
+  // revisions that the plan compares.
   KeyPlanner(const Comparison& states, ReadView past, ReadView present,
              const std::function<Status(Change)>& add)
       : states_(states),
@@ -33,9 +34,9 @@ class KeyPlanner {
 
   Status AddRange(const KeyBounds& keys) {
     read_.push_back(keys);
-    // One key is read with a get. Unlike a diff, a get also finds a version
-    // that has survived within a gap, so each version in History can be
-    // restored.
+    // A single key is read with a get. Unlike a diff, a get also finds a
+    // version that has survived within a gap (a span of partly lost history),
+    // so an undo can restore each version that Db::History lists.
     if (api::IsOneKey(keys)) {
       const auto past = past_.Get(keys.begin);
       if (past.status().reason() != Reason::kCompacted) {
@@ -84,17 +85,19 @@ class KeyPlanner {
 
   StatusOr<DiffIterator> Diff(const DiffOptions& options) const {
     if (is_one_store()) return states_.past.db->Diff(options);
-    // past_ is a partial view, in which a key in a new gap would look absent
-    // and be deleted. An ordinary view fails instead.
+    // past_ is a partial view, which omits the keys whose history is unknown. A
+    // key whose history has just been discarded would look absent there, and
+    // the undo would delete it. An ordinary view fails instead.
     ASSIGN_OR_RETURN(const ReadView past,
                      states_.past.db->NewView(options.from));
     return DiffIterator(api::MergeViews(past, present_, options), options.from,
                         options.to);
   }
 
-  // Takes the gap out of the ranges that the write must guard. A purged key is
-  // left in: the purge of a prefix leaves a gap for each key, which would split
-  // one range into more than a transaction can guard.
+  // The undo does not write the keys of a gap, whose past is unknown, so this
+  // removes them from the ranges that the write checks for conflicts. A purged
+  // key is left in: the purge of a prefix leaves a gap for each key, which
+  // would split one range into more than a transaction can check.
   Status AddGap(const HistoryGap& gap) {
     if (first_gap_.ok()) first_gap_ = errors::NotKept(gap);
     if (gap.cause != HistoryGap::Cause::kPurged) {
@@ -108,7 +111,9 @@ class KeyPlanner {
   const ReadView past_;
   const ReadView present_;
   KeyRules rules_;
-  std::vector<KeyBounds> read_;  // the result of PlanChanges
+  // The ranges on whose present state the plan depends. PlanChanges returns
+  // them.
+  std::vector<KeyBounds> read_;
   Status first_gap_;
 };
 

@@ -69,8 +69,10 @@ Status KeyRules::Add(const KeyValue* past, const KeyValue* now) {
     ASSIGN_OR_RETURN(const bool exists, LeaseExists(change.lease));
     if (!exists) {
       change.action = Action::kLeaseGone;
-      // A service that restarts puts the same value with a new lease. Such a
-      // key does not count as different; see IsLeftDifferent.
+      // The old lease has ended, so the undo cannot restore this key. But a
+      // service that restarts puts the same value with a new lease, and such a
+      // key should not make the undo incomplete. Clearing `guard` says so to
+      // IsLeftDifferent.
       if (now != nullptr && now->value == past->value &&
           now->lease != LeaseId())
         change.guard = 0;
@@ -109,7 +111,9 @@ Status KeyRules::Flush() {
       if (change.guard == 0) continue;  // absent then and now
       DropPut(NewKeyAction(), &change);
     } else if (change.deadline != 0 && change.deadline <= wall_time) {
-      // A key whose deadline was only extended does not count as different.
+      // The old version has expired, so the undo cannot restore it. If the
+      // key's deadline was only extended, that should not make the undo
+      // incomplete. Clearing `guard` says so to IsLeftDifferent.
       if (same && now[change.key] != 0) change.guard = 0;
       DropPut(Action::kExpired, &change);
     }

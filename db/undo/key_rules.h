@@ -49,7 +49,9 @@ class KeyRules {
     ReadDeadlines past_deadlines = nullptr;
     ReadDeadlines present_deadlines = nullptr;
     bool keep_new = false;
-    int64_t past_time = 0;  // as in Comparison
+    // The time to which the undo goes back, in nanoseconds since 1970, or 0 if
+    // the user has chosen a revision.
+    int64_t past_time = 0;
     std::function<Status(Change)> add = nullptr;
   };
   explicit KeyRules(Options options) : options_(std::move(options)) {}

@@ -32,8 +32,9 @@ inline bool IsTooLarge(const Status& error) {
 
 // Asks the store whether a transaction of this size fits. If it does not, the
 // error is one for which IsTooLarge is true. Otherwise the result says whether
-// the store supports count guards (server/state/count_guard.h), which etcd and
-// older members do not. `key` is any key that the user may read.
+// the store can compare the number of keys in a range
+// (server/state/count_guard.h), which etcd and older members cannot. `key` is
+// any key that the user may read.
 StatusOr<bool> ProbeLimits(Db* db, std::string_view key, const TxnSize& size,
                            std::span<const Compare> guards = {});
 

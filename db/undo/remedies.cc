@@ -11,7 +11,8 @@
 namespace strata::undo {
 namespace {
 
-// Each try is a call, and all of them only improve an error's text.
+// The most prefixes that FindKeptPrefix tries. Each try is a call to the store,
+// and only improves the text of an error.
 constexpr size_t kPrefixTriesMax = 32;
 
 std::string BeginAfter(Revision revision) {
@@ -19,9 +20,9 @@ std::string BeginAfter(Revision revision) {
          std::to_string(revision.value());
 }
 
-// Returns a short prefix of one of `keys` that has no gap in the span of
-// `gaps`. For conf/db/host it tries "", conf/, conf/db/ and the key itself,
-// except those that are shorter than `shortest`.
+// Returns a short prefix of one of `keys` whose history is fully known in the
+// revisions that `gaps` selects. For conf/db/host it tries "", conf/, conf/db/
+// and the key itself, except those that are shorter than `shortest`.
 std::optional<std::string_view> FindKeptPrefix(
     const Db& db, GapOptions gaps, size_t shortest,
     std::span<const std::string_view> keys) {
@@ -62,7 +63,8 @@ std::string RemedyForSpan(const Db& db, const RevertOptions& options) {
         return Status::Ok();
       },
       [&](const HistoryGap& gap) {
-        // Changes skips the past of a purged key by itself.
+        // The gap in the history of a purged key is no obstacle, because
+        // Db::Changes skips it without an error.
         if (gap.cause != HistoryGap::Cause::kPurged)
           known_from = std::max(known_from, gap.oldest_revision);
         return Status::Ok();

@@ -72,8 +72,9 @@ class RevisionReader {
       selection.until = latest;
     }
     Status read = Collect(selection);
-    // The keys have a gap. One revision may still be whole, if it has changed
-    // only keys that rules have kept. A span may have lost entire revisions.
+    // Part of the selected keys' history is unknown. A single revision may
+    // still be complete, if it has changed only keys that rules have kept, so
+    // read it again. A span may have lost entire revisions, and is refused.
     if (read.reason() == Reason::kCompacted && is_one()) {
       gap_ = read;
       selection.skip_gaps = true;
@@ -114,10 +115,11 @@ class RevisionReader {
     return changes.status();
   }
 
-  // With skip_gaps, Changes also lists the versions that have survived within a
-  // loss, and those cannot be trusted. After a repair they may be only a part
-  // of their revision. After an import, the oldest known version of a key looks
-  // like its creation, and reverting that would delete the key.
+  // Refuses changes that lie where history was lost (Cause::kLost). With
+  // skip_gaps, Changes lists the versions that have survived there, but a
+  // revert cannot trust them. After a repair they may be only a part of their
+  // revision. After an import, the oldest known version of a key looks like its
+  // creation, and reverting that would delete the key.
   Status CheckOutsideLosses() const {
     for (const WatchedChange& change : changes_) {
       const KeyValue& kv = *change.kv;
@@ -134,7 +136,7 @@ class RevisionReader {
     return Status::Ok();
   }
 
-  // Adds the remedy to an error of reading the changes.
+  // Adds advice for the user to an error from reading the revisions' changes.
   Status Explain(const Status& error) const {
     if (error.code() == Code::kPermissionDenied && !options_.prefix) {
       return WithAdvice(error,
@@ -157,8 +159,10 @@ class RevisionReader {
         "older history");
   }
 
-  // An undo needs only a key's earlier value, and that may have survived within
-  // a loss. This is common after an import that has joined many gaps.
+  // Returns the advice to use an undo instead of the revert, or "". An undo
+  // needs only a key's earlier value, which may have survived although the
+  // history around it is lost. This is common after an import that has merged
+  // many gaps in the history into a few large ones.
   std::string RemedyByUndo() const {
     const auto known = std::ranges::find_if(
         changes_, [](const auto& change) { return change.prev.has_value(); });
@@ -232,8 +236,8 @@ class RevisionReader {
     return Status::Ok();
   }
 
-  // Marks each revision that had more changes than were selected, or refuses
-  // it.
+  // Handles the revisions that may have had more changes than the revert has
+  // read. It marks each such revision as partial, or refuses it.
   Status JudgeUnproven() {
     auto diff = revisions_.begin();
     for (const Extent& extent : unproven_) {
@@ -244,6 +248,8 @@ class RevisionReader {
     return Status::Ok();
   }
 
+  // Decides about a revision of which the history lacks some changes. A gap is
+  // a span in which the store records that the history of some keys is unknown.
   // A caller that passes a prefix accepts missing changes outside it. So the
   // question is whether a missing change may be under the prefix:
   //
@@ -276,7 +282,8 @@ class RevisionReader {
 
   Status FindPurges() {
     const StatusOr<Revision> purged = db_.PurgedRevision();
-    // Strata 1.2 can purge, but cannot tell whether it has.
+    // Strata 1.2 can purge, but cannot report whether it has. Assume that it
+    // has purged after every revision.
     if (purged.status().code() != Code::kUnimplemented)
       RETURN_IF_ERROR(purged.status());
     purged_ = purged.ok() ? *purged : Revision(INT64_MAX);
@@ -297,10 +304,12 @@ class RevisionReader {
   const RevertOptions& options_;
   std::vector<WatchedChange> changes_;  // not yet in revisions_
   std::vector<RevisionDiff> revisions_;
-  // The revisions whose selected changes are not provably all that they had,
-  // the newest first.
+  // The revisions that may have had more changes than the revert has read, the
+  // newest first.
   std::vector<Extent> unproven_;
-  Status gap_;  // why the selected keys could be read only with skip_gaps
+  // If the selected keys could be read only with skip_gaps, because part of
+  // their history is unknown, this is the error of the read without it.
+  Status gap_;
   // FindPurges sets these: Db::PurgedRevision, and the purged key under the
   // prefix whose history begins last.
   std::optional<Revision> purged_;

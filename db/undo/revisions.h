@@ -13,7 +13,8 @@ namespace strata::undo {
 struct RevisionDiff {
   Revision revision = {};
   std::vector<KeyDiff> keys = {};
-  // As the lists of the same names in RevertResult.
+  // Whether the revision belongs in RevertResult::partial, and in
+  // RevertResult::uncertain.
   bool partial = false;
   bool uncertain = false;
 };

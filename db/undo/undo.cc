@@ -80,8 +80,8 @@ class DbJob final : public Job {
   }
 
  private:
-  // The plan is stored only once, as the result's changes. These are the fields
-  // that its writes need in addition.
+  // To save memory, the plan is stored only once, as UndoResult::changes. These
+  // are the further fields of each change that its write needs; see Change.
   struct Details {
     int64_t lease;
     int64_t deadline;
@@ -106,8 +106,9 @@ class DbJob final : public Job {
     if (ranges.ok()) return Prepare(*std::move(ranges));
     const Status& error = ranges.status();
     if (error.reason() != Reason::kCompacted) return error;
-    // An embedded store and a server word this error differently. A read gets
-    // this store's message, and the planner's hint names the gap.
+    // An embedded store and a server word this error differently. Repeat the
+    // failure with a get to obtain this store's own message, and add the
+    // planner's hint, which says what part of the history is unknown.
     const Status own = db_.Get(KeyAfter(keys.begin), result_.to).status();
     return own.reason() == Reason::kCompacted ? own.WithHint(error.hint())
                                               : error;
@@ -165,8 +166,9 @@ class DbJob final : public Job {
     if (options_.confirm == nullptr) replan = [this] { return Plan(); };
     ASSIGN_OR_RETURN(AtomicWrite::Outcome done, write_.Commit(replan));
     RETURN_IF_ERROR(CheckAtomic());
-    // The store has refused the plan as one transaction. The caller has agreed
-    // only to an atomic undo, so it is asked again.
+    // The store has refused the plan as one transaction. The caller has
+    // confirmed only an atomic undo, so ask it to confirm one in several
+    // transactions.
     if (!result_.atomic) return Confirm();
     for (size_t i = 0; i < done.fates.size(); ++i)
       result_.changes[i].outcome = OutcomeOf(done.fates[i]);

@@ -94,7 +94,8 @@ StatusOr<std::string> EncodeCommonOptions(const DbOptions& options) {
   ForEachCommonOption(
       [&](std::string_view, OptionRule, const auto& field) { encoder(field); },
       common);
-  // Only if it is set, because releases up to 1.3 refuse any further field.
+  // This field is encoded only if it is set, because releases up to 1.3 refuse
+  // options that have a field which they do not know.
   if (options.index_value_bytes) encoder(*options.index_value_bytes);
   return encoder.Take();
 }

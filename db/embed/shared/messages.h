@@ -154,8 +154,9 @@ class Decoder {
   }
 
  private:
-  // No transaction is nested more deeply (db/txn_shape.h), so no valid reply
-  // is. Without a limit, a reply could overflow the stack.
+  // The deepest nesting of transactions that the decoder accepts. No request is
+  // nested more deeply (db/txn_shape.h), so no valid reply is. Without a limit,
+  // a reply could overflow the stack.
   static constexpr int kDepthMax = 256;
 
   uint64_t Number() {
@@ -187,7 +188,8 @@ class Decoder {
   }
   template <typename T>
   void Get(std::vector<T>& items) {
-    // The vector grows with its items, so a wrong size allocates nothing.
+    // The vector is not sized in advance, so that a corrupt count in the
+    // message cannot cause a huge allocation.
     items.clear();
     for (size_t left = Size(); left > 0 && ok_; --left)
       Get(items.emplace_back());

@@ -67,7 +67,8 @@ class RepairLossesTest : public testing::Test {
     }
   }
 
-  // Adds a page of another file to the end of the database.
+  // Appends a page of another file to the database file. No tree refers to the
+  // page, so the repair sees it as a free page with old contents.
   void AppendAsFreePage(std::string page) {
     const uint64_t id = OldBytes().size() / page_bytes_;
     StoreLittle64(page.data(), id);  // a page begins with its own number
