@@ -45,7 +45,8 @@ class Balancer::Task {
   const std::string method;
   CallSettings settings;
   Time begun;  // of its timeout
-  // Without a timeout, how long it may wait for a member each time. 0: forever.
+  // For a call without a timeout, this limits each wait for its member to
+  // become reachable. 0 means no limit.
   Duration member_timeout = {};
   uint64_t id = 0;
   Loop::TimerId timer = 0;

@@ -35,9 +35,9 @@ struct CallSettings {
   // ClientOptions::call_timeout, or none for a stream.
   Duration timeout{};
   // Whether the call may be retried when its outcome is unknown. Other calls
-  // are retried only if they certainly were not served. By default, the
-  // method's trait kRetry decides (rpc/api/method_table.h). Set this if the
-  // request decides, as for a transaction that has no write.
+  // are retried only if they certainly were not served. By default, a call is
+  // retried if its method has kRetry in rpc/api/method_table.h. Set this if
+  // safety depends on the request, as for a transaction that has no write.
   std::optional<bool> retry = {};
   // A member without a leader rejects the call, instead of returning stale data
   // or hanging ("hasleader").

@@ -65,7 +65,7 @@ class Http2Call {
   void Closed(uint32_t error_code);
   // The connection failed.
   void Broken(const Status& why);
-  // The request's headers cannot be sent on any connection.
+  // Fails the call because its headers cannot be sent on any connection.
   void Unsendable();
 
   // The outcome. REQUIRES: Closed, Broken or Unsendable was called

@@ -46,9 +46,10 @@ Http2Call* CallOf(nghttp2_session* session, int32_t stream) {
       nghttp2_session_get_stream_user_data(session, stream));
 }
 
-// For most protocol errors, such as an HTTP/1 response, nghttp2 returns no
-// error. It ends the session, and then refuses each new request.
-// REQUIRES: the member has sent no GOAWAY
+// Returns whether nghttp2 has given up the connection. For most protocol
+// errors, such as an HTTP/1 response, nghttp2 returns no error. It ends the
+// session, and then refuses each new request. REQUIRES: the member has sent no
+// GOAWAY
 bool HasEndedSession(nghttp2_session* session) {
   return nghttp2_session_check_request_allowed(session) == 0 &&
          nghttp2_session_get_next_stream_id(session) <= INT32_MAX;

@@ -462,7 +462,8 @@ class RemoteDb : public Base {
                      client::CallKeep(Calls(), rpc::kListKeepRulesMethod, ""));
     ASSIGN_OR_RETURN(std::vector<KeptPrefix> listed,
                      rpc::DecodeKeptPrefixes(rules));
-    // Strata 1.3 lists the default budget as 0.
+    // Strata 1.3 reports a rule's default size limit as 0, but callers expect
+    // the limit that is in force.
     for (KeptPrefix& kept : listed) {
       if (kept.rule.age > Duration::zero() && kept.rule.max_bytes == 0)
         kept.rule.max_bytes = kKeepBytesDefault;
@@ -522,7 +523,8 @@ class RemoteDb : public Base {
                              std::string request) const {
     return Wait(method, std::move(request), MayRetry(method));
   }
-  // For a transaction, which may be retried only if it has no write.
+  // Sends a transaction, and waits for its response. `is_read` says that it has
+  // no write, and so may be retried.
   StatusOr<std::string> Wait(std::string_view method, std::string request,
                              bool is_read) const {
     StatusOr<std::string> answer = core_->channel->CallAndWait(
@@ -579,14 +581,17 @@ StatusOr<ShrinkProgress> RemoteDb<Base>::Shrink(
       if (!is_down(response.status())) return response;
       return response.status().WithContext("cannot shrink " + endpoint);
     };
-    // The caller's timeout limits the wait for a member that is down or hangs.
+    // The defragmentation below has no timeout. So first request the status
+    // with the caller's timeout, which limits the wait for a member that is
+    // down or hangs.
     const Status up = call(kMemberStatus, settings).status();
     if (is_down(up)) {
       unreached = unreached.ok() ? up : up.WithContext(unreached.message());
       continue;
     }
     RETURN_IF_ERROR(up);
-    // After a failure of this call, the member may still be defragmenting.
+    // If the Defragment call fails, the member may still be defragmenting. So
+    // return the error, and do not start on the next member.
     CallSettings without_end = settings;  // proportional to the file size
     without_end.timeout = client::kNoTimeout;
     RETURN_IF_ERROR(
