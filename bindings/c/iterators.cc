@@ -97,7 +97,8 @@ StatusOr<strata_iterator*> NewKeyCursor(StorePtr store, const Source& source,
       ToIteratorOptions(scan, STRATA_KEYS_ONLY | STRATA_SKIP_GAPS));
   Iterator iterator = source.NewIterator(options);
   RETURN_IF_ERROR(iterator.status());
-  // The iterator of a view ignores the option, so it would be no remedy.
+  // The iterator of a view ignores skip_gaps, so its errors must not advise the
+  // user to set that option.
   return NewHandle<KeyCursor>(
       std::move(store), std::move(iterator),
       options.skip_gaps || std::is_same_v<Source, ReadView>);
@@ -120,7 +121,8 @@ size_t AddTo(Result* page, const KeyDiff& diff, size_t /*limit*/) {
          (diff.after ? SizeOf(**diff.after) : 0);
 }
 
-// Names the remedy, unless the read has had it.
+// If a read has failed because part of the history is unknown, adds the advice
+// to set skip_gaps, unless the read has already used that option.
 Status SuggestSkipGaps(const Status& error, bool skips_gaps) {
   if (skips_gaps || error.reason() != Reason::kCompacted ||
       error.hint().empty())
