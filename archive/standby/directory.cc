@@ -152,7 +152,8 @@ StatusOr<StandbyState> StandbyDirectory::ReadState(
     ASSIGN_OR_RETURN(state, DecodeState(bytes, path));
   }
   const Status listed = env->List(server::DataPaths(member).member).status();
-  // A folder that cannot be read may have data, and is not missing.
+  // A member directory that cannot be listed may still hold data, so it must
+  // not be treated as missing.
   if (IsShortage(listed) || listed.code() == Code::kPermissionDenied)
     return listed;
   if (listed.ok() && state.phase < Phase::kRestored) {

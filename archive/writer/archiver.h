@@ -70,7 +70,9 @@ class Archiver {
   // Uploads now, even if that is another member's job. Returns a number for
   // Progress::served. Any thread.
   uint64_t Hurry();
-  // Serves server::kTakeBaseMethod without blocking. Any thread.
+  // Serves `stratactl archive base`, which requests a full snapshot in the
+  // archive, and then polls with its `ticket` (server::BaseCall). It does not
+  // block, and may be called on any thread.
   StatusOr<server::BaseCall> RequestBase(uint64_t ticket);
 
   // These two are bound to `loop`. After Detach, the source is asked for no

@@ -60,8 +60,9 @@ class Backlog final : public server::EntryObserver {
                  std::string_view data) override;
   void OnBatchEnd() override;
   void OnBlockedShrink() override;
-  // Sets the function to which that call is forwarded. It must stay valid until
-  // the node has stopped.
+  // Sets the function that OnBlockedShrink calls when a reader keeps the
+  // database file from shrinking. It must stay valid until the node has
+  // stopped.
   void ForwardBlockedShrink(std::function<void()> to);
 
   CommitClock* commit_clock() { return &commit_clock_; }

@@ -64,7 +64,9 @@ bool BaseTaker::Launch(TimelineWriter* timeline) {
   std::shared_ptr<const engine::StoreImage> pinned = TakeImage();
   if (pinned == nullptr || !point ||
       index < std::max(timeline->end().gap, timeline->floor())) {
-    Cancel();  // the image or entries were dropped, so a later base is needed
+    // The pinned state, or log entries that must follow it, have been dropped.
+    // So this base backup is unusable, and a later one is needed.
+    Cancel();
     return false;
   }
   timeline->BeginBase(index);

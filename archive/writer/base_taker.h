@@ -53,8 +53,9 @@ class BaseTaker {
   bool Launch(TimelineWriter* timeline);
   // Releases the image, or makes the upload fail soon.
   void Cancel();
-  // Releases the image unless its upload has begun. The next Launch then gives
-  // this base up. Any thread, because the loop may hang in a request.
+  // Releases the pinned state of the store (its image), unless the upload has
+  // begun. The next Launch then abandons this backup. It may be called on any
+  // thread, because the loop may hang in a request.
   void Unpin() { TakeImage(); }
 
  private:
