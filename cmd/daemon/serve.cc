@@ -66,7 +66,8 @@ Status Serve(const StratadOptions& options, Logger* logger,
       return NewReplication(options, logger);
     };
   }
-  // The send blocks while systemd's queue is full, so it has its own thread.
+  // Notifying systemd blocks while its queue is full, so that runs on a thread
+  // of its own.
   const std::unique_ptr<Loop> notifier = NewLazyLoop("notify");
   const auto notify = [&] {
     if (options.notify_socket.empty()) return;

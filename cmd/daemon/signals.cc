@@ -16,8 +16,9 @@
 namespace strata::daemon {
 namespace {
 
-// With the log's flush, this is less than the 30 seconds after which Kubernetes
-// kills a container by default.
+// How long an orderly stop may take before the process is forced to exit.
+// Together with the log's flush, this is less than the 30 seconds after which
+// Kubernetes kills a container by default.
 constexpr Duration kStopTimeout = std::chrono::seconds(25);
 
 sigset_t StopSignals() {
@@ -28,7 +29,8 @@ sigset_t StopSignals() {
   return signals;
 }
 
-// A signal handler takes no argument of ours.
+// The log that FlushAndDie flushes. It is global because a signal handler
+// cannot be given an argument.
 std::atomic<ServerLog*> log_of_faults = nullptr;
 
 // A flush takes a mutex, which the faulting thread may hold. The alarm ends the
@@ -45,7 +47,8 @@ void FlushAtFaults(ServerLog* log) {
   for (const int fault : {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL}) {
     struct sigaction action = {};
     sigaction(fault, nullptr, &action);
-    if (action.sa_handler != SIG_DFL) continue;  // a sanitizer's
+    // Keep a handler that is already installed, such as a sanitizer's.
+    if (action.sa_handler != SIG_DFL) continue;
     action.sa_handler = FlushAndDie;
     sigaction(fault, &action, nullptr);
   }

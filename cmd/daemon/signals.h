@@ -21,14 +21,15 @@ class Signals {
   // ends the process, as it ends etcd.
   explicit Signals(bool takes_hangup);
 
-  // That forced exit is reported to `log`. An abort or a crash flushes it, so
-  // that the lines before the fault are not lost.
+  // Sets the log that reports a forced exit after a stop has timed out. An
+  // abort or a crash flushes this log, so that the lines before the fault are
+  // not lost.
   void UseLog(std::shared_ptr<ServerLog> log);
 
   // Sleeps, and returns true as soon as a stop has been requested.
   bool Pause(Duration duration);
-  // Returns true, and logs that, once a stop has been requested. Returns false
-  // for a SIGHUP.
+  // Waits for a signal. Returns false for SIGHUP. For a request to stop, it
+  // logs the signal and returns true.
   bool Wait(Logger* logger);
 
  private:

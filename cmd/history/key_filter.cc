@@ -12,7 +12,8 @@ namespace {
 
 using readable::ObjectSelector;
 
-// The longest prefix of all their keys that ends with a slash.
+// Returns the longest prefix that ends with a slash, and that the keys of all
+// `selectors` share.
 std::string CommonFolder(const std::vector<ObjectSelector>& selectors) {
   std::string common = selectors[0].prefix();
   for (const ObjectSelector& each : selectors)

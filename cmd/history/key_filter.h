@@ -37,12 +37,14 @@ class KeyFilter {
   // Whether it may hide something that would be shown.
   bool Concerns(const HistoryGap& gap) const;
   bool has_objects() const { return !objects_.empty(); }
-  // Whether Admit has got a selected key.
+  // Whether Admit has been called with any key that the arguments select.
   bool matched() const { return matched_; }
-  // A suggestion for a key that looks like KIND/NAME; otherwise empty.
+  // If the key looks like a Kubernetes object's KIND/NAME, returns a sentence
+  // that suggests the flags for objects. Otherwise returns "".
   std::string_view SuggestObject() const;
-  // Says what was left out, or why nothing may have matched. `saw_all`: Admit
-  // got all changes, of all writers.
+  // Prints which changes the filter has left out, or why nothing may have
+  // matched. `saw_all` says that Admit was called for all changes, of all
+  // writers.
   void PrintNotes(std::ostream* err, bool saw_all) const;
 
  private:
@@ -54,15 +56,18 @@ class KeyFilter {
            !arguments_->show_status;
   }
 
-  // Lets the server leave out keys that no selector has.
+  // Restricts `options`, so that the server already leaves out keys that belong
+  // to none of the selected Kubernetes objects.
   void Narrow(ChangesOptions* options) const;
 
   const CommonArguments* arguments_;
   bool complete_;
   KeyBounds keys_;
-  // One for each of the arguments' names. Only a single one may lack a kind.
+  // One selector for each KIND or KIND/NAME in the arguments. A selector
+  // without a kind is possible only if it is the sole one.
   std::vector<readable::ObjectSelector> objects_;
-  std::vector<bool> found_;  // for each of them: Admit has got one of its keys
+  // For each selector, whether Admit has been called with one of its keys.
+  std::vector<bool> found_;
   bool matched_ = false;
   uint64_t folded_status_ = 0;
   uint64_t folded_others_ = 0;

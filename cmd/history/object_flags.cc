@@ -16,7 +16,8 @@ StatusOr<std::vector<std::string>> ObjectNames(
   const auto has_slash = [](const std::string& word) {
     return word.find('/') != std::string::npos;
   };
-  // It may come from an unset shell variable.
+  // An empty argument is refused, because it may come from an unset shell
+  // variable.
   if (std::ranges::count(words, "") > 0)
     return InvalidArgumentError("a KIND or NAME is empty");
   std::vector<std::string> names;

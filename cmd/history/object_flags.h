@@ -34,10 +34,12 @@ struct ObjectFlags {
   StatusOr<readable::ObjectSelector> Select(std::string_view word) const {
     return readable::ObjectSelector::Parse(etcd_prefix, space, word);
   }
-  // With these flags, ObjectNames(words); otherwise the words, which are keys.
+  // Returns ObjectNames(words) if the Kubernetes flags were given. Otherwise
+  // the words are keys, and are returned unchanged.
   StatusOr<std::vector<std::string>> Names(
       const std::vector<std::string>& words) const;
-  // The one key that such a name stands for.
+  // With the Kubernetes flags, returns the key of the one object that `word`,
+  // such as deploy/web, names. Without them, `word` is the key.
   StatusOr<std::string> KeyOf(Db* db, const std::string& word) const;
 
   std::optional<std::string> space = std::nullopt;

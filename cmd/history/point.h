@@ -27,9 +27,10 @@ struct Point {
 line::Flag* AddPointFlag(const std::string& name, Point* point,
                          const std::string& help, line::Flags* flags,
                          Tense tense = Tense::kPast);
-// The same for --since or --until. A span excludes its beginning and includes
-// its end, so a day stands for the moment just before its midnight. A change at
-// 00:00:00 then belongs to the day that it begins, and to no other span.
+// Like AddPointFlag, for --since or --until. A span excludes its beginning and
+// includes its end, so a day stands for the moment just before its midnight. A
+// change at 00:00:00 then belongs to the day that it begins, and to no other
+// span.
 line::Flag* AddSpanFlag(const std::string& name, Point* point,
                         const std::string& help, line::Flags* flags,
                         Tense tense = Tense::kPast);

@@ -49,8 +49,9 @@ class Preset {
   const KeptPrefixes before_;
   const std::string root_;
   const Duration age_;
-  // The budget of a new rule until its bytes are counted. The limit keeps the
-  // sum of all shares from overflowing.
+  // The size limit that a new rule has until FitToUsage has counted its bytes.
+  // It is odd, which marks the rule as the preset's. It is capped so that the
+  // sum of all rules' limits cannot overflow.
   const uint64_t provisional_ =
       std::min(BudgetOf(FollowedRule(before_, root_).rule),
                kKeepBytesUnlimited / 16) |

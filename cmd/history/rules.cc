@@ -84,7 +84,8 @@ StatusOr<std::string> CountTooOld(Db* db, const KeptPrefixes& rules,
       ++versions;
   }
   RETURN_IF_ERROR(changes.status());
-  // Changes skips a gap, which may still have versions.
+  // If part of the rule's history is lost, Changes has skipped that part, which
+  // may still hold versions. The count is then only a lower bound.
   return (old->lost ? "at least " : "") + text::Counted(versions, "version");
 }
 
@@ -172,7 +173,8 @@ Status SetRule(const Session& session, const KeepRule& rule) {
   return Status::Ok();
 }
 
-// Says where a rule that has been set may not do what its user expects.
+// Prints notes if a rule that has just been set may not do what its user
+// expects.
 void NoteDoubtsAboutRule(const Session& session, const KeepFlags& flags,
                          const KeepRule& rule) {
   session.out->flush();

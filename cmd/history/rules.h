@@ -15,8 +15,9 @@ namespace strata::history {
 using KeptPrefixes = std::vector<KeptPrefix>;
 
 struct KeepFlags {
-  KeepRule rule;        // without its prefix
-  bool prefix = false;  // the argument is a prefix with or without this flag
+  KeepRule rule;  // without its prefix
+  // Whether --prefix was given. The argument is a prefix even without the flag.
+  bool prefix = false;
   bool all = false;
   bool kubernetes = false;
   bool with_secrets = false;

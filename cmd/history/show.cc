@@ -71,7 +71,9 @@ readable::ObjectChange ObjectChangeOf(const WatchedChange& change,
                                       const LogArguments& arguments) {
   if (!change.prev && change.kv->version != 1) return {};
   readable::ObjectChange object = CompareRecords(RecordsOf(change));
-  // Its managedFields name those who wrote it before it was deleted.
+  // The managedFields of an object that an undo has brought back name the
+  // programs that wrote it before its deletion, and not the writer of this
+  // change.
   if (!object.manager.empty() && BringsBack(change)) object.manager.clear();
   if (arguments.manager) object.by_controller = false;  // it may name one
   return object;
@@ -217,7 +219,8 @@ void NoteMissingWriters(Db* db, ChangesOptions span,
   }
 }
 
-// For a log that has shown nothing. `span` is as above.
+// Explains why the history command has listed no change. `span` has the keys
+// and revisions that the command has covered.
 void NoteEmptyLog(Db* db, ChangesOptions span, const LogArguments& arguments,
                   const KeyFilter& filter, bool visited, const Screen& screen) {
   span.by = arguments.by;

@@ -33,7 +33,9 @@ struct Screen {
   // Null if a signal ends the process by itself.
   const std::atomic<bool>* interrupted = nullptr;
   std::istream* in = nullptr;
-  bool reads_archive = false;  // so a hint makes no lookups
+  // If true, hints do not look for similar keys, because each read of an
+  // archive may replay it.
+  bool reads_archive = false;
 };
 
 // The flags that the commands share.
@@ -43,7 +45,8 @@ struct CommonArguments {
   std::string color = "auto";
   ValueArguments values = {};
   ObjectFlags objects = {};
-  // With those flags, the result of ObjectNames takes the place of `key`.
+  // If the Kubernetes flags in `objects` are given, these names from
+  // ObjectNames take the place of `key`.
   std::vector<std::string> names = {};
   bool show_status = false;
 };

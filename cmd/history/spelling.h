@@ -8,8 +8,9 @@
 
 namespace strata::history {
 
-// Adds `older` as another name of the text flag `current`. It keeps working for
-// scripts, but is in no help. `flags` must not move afterwards.
+// Adds `older` as another name of the text flag `current`. The older name keeps
+// working for scripts, but the help does not list it. `flags` must not move
+// afterwards.
 inline void AddOlderSpelling(const std::string& older,
                              const std::string& current, line::Flags* flags) {
   const auto set = [flags, current](const std::string& value) {
@@ -18,8 +19,9 @@ inline void AddOlderSpelling(const std::string& older,
   flags->AddCustom(older, "", "", set, line::Kind::kText)->hidden = true;
 }
 
-// Where a released command has --prefix as a switch, the prefix is an argument.
-// `--prefix conf/` then works as everywhere else, but `--prefix=conf/` cannot.
+// Adds --prefix as a boolean flag, for the commands that were released that
+// way. The prefix itself is then a positional argument, so `--prefix conf/`
+// works as in other commands, but `--prefix=conf/` cannot.
 inline void AddPrefixSwitch(bool* target, const std::string& help,
                             line::Flags* flags) {
   const auto parse = [](const std::string& value) -> StatusOr<bool> {

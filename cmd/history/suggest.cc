@@ -31,7 +31,8 @@ bool IsEmptyRange(Iterator keys) {
   return !keys.Valid() && keys.status().ok();
 }
 
-// A longer key is cut, and is then too long to be suggested.
+// Truncates a long key to save memory. KeysLike never suggests a key of that
+// length.
 void AddCandidate(std::string_view key, NameSet* names) {
   names->emplace(key.substr(0, kComparedBytesMax));
 }
@@ -50,7 +51,9 @@ Status AddFirstKeys(const Db& db, IteratorOptions range, int64_t count,
 
 void AddChangedKeys(Db* db, std::string_view scope, std::string_view name,
                     NameSet* names) {
-  // etcd has no times, and so is left out: it would send all values.
+  // The search for recently deleted keys is skipped on etcd, which would send
+  // all values with the changes. RevisionAt fails there, because etcd records
+  // no times.
   const auto now = db->RevisionAt(std::chrono::system_clock::now());
   if (!now.ok()) return;
   const Revision after(
@@ -66,8 +69,9 @@ void AddChangedKeys(Db* db, std::string_view scope, std::string_view name,
   }
 }
 
-// Present and recently deleted keys, from the widest of three prefixes that the
-// user may read.
+// Returns existing and recently deleted keys that may resemble `name`. It
+// searches all keys if the user may read them, or else the name's folder, or
+// else only the keys that begin with the name.
 NameSet KeysAround(Db* db, const std::string& name) {
   NameSet names;
   if (db == nullptr) return names;
@@ -86,7 +90,8 @@ NameSet KeysAround(Db* db, const std::string& name) {
                    &names)
           .IgnoreError();
     }
-    // These sort far from the name, so they are not among its neighbors.
+    // The name in another letter case, or with or without a leading slash,
+    // sorts far from the name, so the reads above may have missed it.
     for (const std::string& other :
          NameSet{Lower(name), text::Upper(name),
                  name.starts_with('/') ? name.substr(1) : "/" + name}) {
@@ -99,16 +104,17 @@ NameSet KeysAround(Db* db, const std::string& name) {
   return names;
 }
 
-// Two names with the same result differ only by a slip.
+// Returns `name` in lower case and without a leading slash. Two names with the
+// same result probably mean the same key.
 std::string Folded(std::string_view name) {
   return Lower(name.substr(name.starts_with('/') ? 1 : 0));
 }
 
-// The names to choose from, by their folded text.
+// The names that may be suggested, each under its normalized form from Folded.
 using Candidates = std::map<std::string, std::string>;
 
-// The beginnings of `keys` that are as long as `prefix`; if it ends with a
-// slash, those with as many folders.
+// Returns the prefixes of `keys` to compare with `prefix`: those of the same
+// length or, if `prefix` ends with a slash, those with as many folders.
 Candidates PrefixesLike(const std::string& prefix, const NameSet& keys) {
   const std::string folded = Folded(prefix);
   const auto folders = std::ranges::count(folded, '/');
@@ -126,8 +132,9 @@ Candidates PrefixesLike(const std::string& prefix, const NameSet& keys) {
   return found;
 }
 
-// The name may lack its first folders, so each key is also compared in only as
-// many folders as the name has.
+// Returns the keys to compare with `name`. The user may have left out the first
+// folders, so each key is also listed under its ending that has as many folders
+// as `name`. For example, db/host finds conf/db/host.
 Candidates KeysLike(const std::string& name, const NameSet& keys) {
   const auto folders = std::ranges::count(Folded(name), '/');
   Candidates found;
@@ -143,7 +150,8 @@ Candidates KeysLike(const std::string& name, const NameSet& keys) {
   return found;
 }
 
-// Empty if no candidate is near.
+// Returns the candidate that differs from `name` only in letter case or a
+// leading slash or, if `typos` is set, by a typo. Returns "" if there is none.
 std::string NearestCandidate(const std::string& name,
                              const Candidates& candidates, bool typos) {
   const std::string folded = Folded(name);
@@ -207,7 +215,8 @@ std::string SuggestAround(Db* db, const KeyBounds& keys, bool typos) {
     const std::string key =
         NearestCandidate(name, KeysLike(name, known), typos);
     if (!key.empty()) return " Did you mean " + text::ShellWord(key) + "?";
-    typos = false;  // a wrong letter and a forgotten --prefix are two slips
+    // Assume only one mistake, and not both a typo and a forgotten --prefix.
+    typos = false;
   }
   const std::string prefix =
       NearestCandidate(name, PrefixesLike(name, known), typos);
@@ -222,7 +231,8 @@ struct Writers {
   std::string flag;
   NameSet names = {};
 
-  // The option for the writer that `name` may mean; empty if there is none.
+  // Returns the flag and value, such as "--made-by ann", for the writer that
+  // `name` may mean, or "" if no writer is similar.
   std::string OptionLike(const std::string& name, bool typos) const {
     Candidates candidates;
     for (const std::string& each : names) candidates[Folded(each)] = each;
@@ -277,7 +287,8 @@ bool HasNoKey(const Db& db, const KeyBounds& keys, Revision at) {
 }
 
 bool HasNoKey(const ReadView& view, const KeyBounds& keys) {
-  // A get also finds a version in a gap, which an iterator skips.
+  // A get also finds a version that has survived where the history is partly
+  // lost. An iterator skips such a version.
   if (api::IsOneKey(keys)) {
     const auto record = view.Get(keys.begin);
     return record.ok() && !record->has_value();
@@ -326,6 +337,7 @@ void NoteNoChange(Db* db, const ChangesOptions& selected,
   const KeyBounds keys = KeyBounds::Of(selected);
   Writers authors = {"author", "--made-by"};
   Writers users = {"user", "--made-by-user"};
+  // Collect the authors and users of recent changes, to suggest one of them.
   // This reads no more revisions than the command has just read.
   if (db != nullptr && (selected.by || selected.user)) {
     for (const WatchedChange& change : db->Changes({.begin = keys.begin,
@@ -340,7 +352,8 @@ void NoteNoChange(Db* db, const ChangesOptions& selected,
       users.names.emplace(change.user);
     }
   }
-  // The name may be right, and occur only in older changes than those.
+  // The author's or user's name may be right, and occur only in changes that
+  // are older than the ones collected above.
   if (!authors.names.empty() && db->Changes({.begin = keys.begin,
                                              .end = keys.end,
                                              .after = selected.after,

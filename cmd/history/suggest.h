@@ -10,7 +10,8 @@
 #include "engine/key_bounds.h"
 #include "strata/db.h"
 
-// What a command says when its selection matches nothing.
+// The notes, such as "Did you mean ...?", that a command prints when no key
+// matches its arguments. To find similar keys, they look into the store.
 //
 // The lookups are ordinary reads of the user's own Db, so they find no key that
 // the user may not read. They read a few thousand keys and changes at most, and
@@ -20,7 +21,8 @@
 // A suggestion is empty, or whole sentences with a space before each.
 namespace strata::history {
 
-// False also if the read fails. `at` 0 is the current revision.
+// Returns whether none of `keys` exists, and false if the read fails. An `at`
+// of 0 means the current revision.
 bool HasNoKey(const Db& db, const KeyBounds& keys, Revision at = {});
 bool HasNoKey(const ReadView& view, const KeyBounds& keys);
 
@@ -29,12 +31,15 @@ std::string NoKeyText(const KeyBounds& keys);
 // " at revision 7", or nothing for 0, which is the current revision.
 std::string AtRevisionText(int64_t revision);
 
-// Covers a forgotten --prefix, a wildcard, a wrong letter case and a typo.
+// Suggests what the user may have meant by `keys`, which match nothing. It
+// detects a forgotten --prefix, a wildcard, a wrong letter case and a typo.
 std::string SuggestKeys(Db* db, const KeyBounds& keys);
-// The same for a rule, a limit or a watch, which may be meant for keys that
-// will be written later. So `team-b/` is not taken for a typo of `team-a/`.
+// Like SuggestKeys, but for a rule, a limit or a watch, which may be meant for
+// keys that will be written later. So `team-b/` is not taken for a typo of
+// `team-a/`.
 std::string SuggestForNewKeys(Db* db, const KeyBounds& keys);
-// Chooses among `prefixes`, such as those of the rules.
+// Suggests the one of `prefixes`, such as those of the rules, that the user may
+// have meant by `prefix`.
 std::string SuggestPrefix(const std::string& prefix,
                           const std::vector<std::string>& prefixes);
 
@@ -42,8 +47,8 @@ std::string SuggestPrefix(const std::string& prefix,
 void NoteNoKey(Db* db, const KeyBounds& keys, std::string_view when,
                std::ostream* err);
 
-// Says why `selected` has no changes, if its keys, author or user match
-// nothing. `otherwise` stands in for an empty suggestion of keys.
+// Prints why `selected` has no changes, if its keys, author or user match
+// nothing. If no similar key is found, it prints `otherwise` as the suggestion.
 void NoteNoChange(Db* db, const ChangesOptions& selected,
                   std::string_view otherwise, std::ostream* err);
 

@@ -16,7 +16,8 @@ void AddUndoKeyFlags(UndoArguments* arguments, bool repeatable,
   const auto add = [&](const char* name, const std::string& help,
                        std::vector<std::string>* list) {
     const auto append = [list](const std::string& word) {
-      // It may come from an unset shell variable.
+      // An empty key or prefix is refused, because it may come from an unset
+      // shell variable.
       if (word.empty())
         return InvalidArgumentError("it is empty; --all selects all keys");
       list->push_back(word);
@@ -64,7 +65,8 @@ std::string CompleteUndoKeys(const UndoExtras& extras,
                        !arguments->prefixes.empty() || extras.selects_objects;
   if (!selects && !arguments->all)
     return "undo needs a key, --prefix or --all" + extras.other_selections;
-  // To kubectl, --all --namespace means all objects of that namespace.
+  // Refuse --all together with a selection. A user of kubectl would expect
+  // `--all --namespace` to mean one namespace, but here --all means every key.
   if (selects && arguments->all) {
     return "--all selects every key, so it does not go with a key or --prefix" +
            extras.other_selections + "; remove --all";

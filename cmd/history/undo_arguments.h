@@ -37,12 +37,15 @@ struct UndoArguments {
   std::optional<Timestamp> to_time = std::nullopt;
 };
 
-// What else a program's own flags and arguments have chosen.
+// What a program's own flags and arguments have selected, in addition to the
+// shared ones in UndoArguments.
 struct UndoExtras {
   std::vector<std::string> words = {};  // the arguments that stand for a key
   bool selects_objects = false;         // of Kubernetes
   bool before_deletion = false;
-  // For the errors: ", or " and the flags that set those two, or nothing.
+  // Text that usage errors append to name the program's own flags for selecting
+  // keys, and for the point to go back to. Each is empty or begins with ", or
+  // ".
   std::string other_selections = {};
   std::string other_points = {};
 };
@@ -51,18 +54,20 @@ struct UndoExtras {
 // and prefixes.
 void AddUndoFlags(UndoArguments* arguments, bool repeatable,
                   line::Flags* flags);
-// Completes the keys and the point. Returns the usage error, or an empty
-// string.
+// Checks the parsed flags, and fills in which keys to undo and the revision or
+// time to go back to. Returns the usage error, or an empty string.
 std::string CompleteUndo(const UndoExtras& extras, const line::Flags& flags,
                          UndoArguments* arguments);
-// The usage error of an undo that could not ask, or an empty string.
+// With JSON output, an undo cannot ask for confirmation. Returns a usage error
+// unless --yes or --dry-run is given, and otherwise an empty string.
 std::string JsonUndoProblem(const UndoArguments& arguments);
 
-// The plan's line about --by, which a user may have taken for a selection.
-// Empty without an author.
+// Returns a line for the printed plan, which explains that --by only names the
+// author of the undo, and does not select an author's changes. Returns "" if
+// `by` is empty.
 std::string SignatureText(const std::string& by);
-// The warning for keys that exist neither now nor at `target`. `db` is as in
-// suggest.h.
+// The warning for keys that exist neither now nor at `target`. It suggests
+// similar keys from `db`, unless that is null.
 std::string NoKeyToUndoText(Db* db, const KeyBounds& keys, Revision target);
 
 }  // namespace strata::history

@@ -18,7 +18,8 @@ namespace strata::line {
 namespace {
 
 using Names = std::vector<std::string>;
-// A word that users know from elsewhere, and the name that it may have here.
+// A command or flag that users know from other tools, and its possible name in
+// this program. An error suggests that name.
 using Synonym = std::pair<std::string_view, std::string_view>;
 
 constexpr Synonym kCommandSynonyms[] = {
@@ -63,7 +64,8 @@ Names CommandsWithFlag(const Command& group, const std::string& name) {
   return found;
 }
 
-// cobra's text, or nothing.
+// Returns the "Did you mean this?" text of cobra, etcdctl's command-line
+// library, or "" if `meant` is empty.
 std::string Suggestions(const Names& meant, const std::string& dashes = "") {
   std::string lines;
   for (const std::string& name : meant) lines += "\t" + dashes + name + "\n";
@@ -89,8 +91,9 @@ std::string Respelled(Dialect dialect, const Flag& flag, std::string value) {
   return flag.is_number() && value.empty() ? "0" : value;
 }
 
-// Whether `value` is meant as a number, though it may be a wrong one. "-p" is:
-// the number before it was forgotten.
+// Returns whether `value` is meant as a number, even an invalid one. A flag
+// such as "-p" counts too, because in `-n -p` the user has forgotten the
+// number.
 bool IsMeantAsNumber(const std::string& value) {
   return ParseUnsigned(value).ok() ||
          value.find_first_not_of("0123456789") == std::string::npos ||
@@ -165,7 +168,8 @@ class Parser {
     const Names names = group.SubcommandNames();
     const std::string lower = Lower(word);
     Names meant = SynonymsOf(lower, kCommandSynonyms, names);
-    // The word may lack the name of its group, as `restore` does.
+    // The user may have left out the parent command, as with `restore` for
+    // `snapshot restore`.
     for (const auto& below : group.commands()) {
       const Names nested = below->SubcommandNames();
       if (std::ranges::count(nested, lower) > 0)
@@ -178,7 +182,8 @@ class Parser {
   }
 
   std::string FlagSuggestions(const std::string& name) const {
-    // More commands than this with one flag say nothing about what was meant.
+    // If more commands than this have the unknown flag, none of them is
+    // suggested, because the flag does not show which one was meant.
     constexpr size_t kOtherCommandsMax = 2;
     if (name.size() <= 1) return "";
     const Command& command = *line_.command;
@@ -194,8 +199,9 @@ class Parser {
     Names meant = SynonymsOf(lower, kFlagSynonyms, names);
     if (meant.empty()) meant = SimilarNames(lower, names);
     if (!meant.empty() || parent == nullptr) return Suggestions(meant, "--");
-    // A program's top commands do unrelated things, so `watch --from-key` does
-    // not mean `get`. But a user who selects an author wants one that can.
+    // A program's top-level commands do unrelated things, so do not suggest
+    // `get` for `watch --from-key`. The exception is --made-by: a user who
+    // selects an author wants a command that can do so.
     if (parent->parent() == nullptr && !lower.starts_with("made-by")) return "";
     const Names others = CommandsWithFlag(*parent, lower);
     return others.size() <= kOtherCommandsMax ? Suggestions(others) : "";

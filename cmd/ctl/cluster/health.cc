@@ -64,7 +64,8 @@ class Checkup {
     // 0 would be no timeout at all.
     const Duration left =
         std::max<Duration>(deadline_ - steady_clock::now(), Duration(1));
-    // Both calls only read, although Alarm has requests that write.
+    // Both calls of the health check are safe to retry. They only read,
+    // although other requests of the method Alarm write.
     return {
         .timeout = left, .retry = true, .endpoint = finding_.health.endpoint};
   }

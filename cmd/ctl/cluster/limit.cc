@@ -58,7 +58,9 @@ StatusOr<server::Limits> NamedLimit(const Context& context, LimitFlags flags) {
   return limits;
 }
 
-// A tenant's limit usually precedes its first key, so only a slip is reported.
+// Returns a warning if `prefix` looks mistyped, or "". A tenant's limit is
+// usually set before its first key exists, so having no keys is not enough for
+// a warning.
 std::string DoubtAboutKeys(Context& context, const std::string& prefix) {
   std::string doubt = DoubtAboutPrefix(prefix);
   if (!doubt.empty()) return doubt;

@@ -227,7 +227,9 @@ StatusOr<Survey> TakeSurvey(Context& context) {
   for (int attempt = 0; attempt < kSurveyAttempts; ++attempt) {
     ASSIGN_OR_RETURN(Survey survey, ProbeMembers(context, members));
     if (survey.leader == 0) return survey;
-    // A member with a problem may not have served its read.
+    // Reread the member list from a reachable member, preferably a healthy one.
+    // A member with a problem may not have served the survey's linearizable
+    // read, so its list may be stale.
     const auto reached =
         std::ranges::min_element(survey.members, {}, [](const auto& one) {
           return std::pair(one.endpoint.empty(), !one.problem.empty());

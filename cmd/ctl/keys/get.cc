@@ -86,12 +86,14 @@ Status ReportGaps(Context& context, const Db& db, const RangeRequest& request,
       std::to_string(revision.value()) + " has been compacted");
 }
 
-// Says so if the request's keys did not exist at `revision`; 0 is the present.
+// Prints a note if the request's keys did not exist at `revision`, where 0
+// means the current revision.
 void NoteEmptyGet(Context& context, const RangeRequest& request,
                   const RangeResponse& response, int64_t revision) {
   if (response.count() > 0 || response.kvs_size() > 0) return;
   context.out->flush();
-  // A serializable get may be meant for a cluster that has no quorum.
+  // Looking for similar keys takes linearizable reads. Skip that for a
+  // serializable get, which may be meant for a cluster that has no quorum.
   const bool looks_up =
       !PastSource::IsArchive(context) && !request.serializable();
   history::NoteNoKey(
@@ -234,8 +236,8 @@ StatusOr<std::string> ReadManifest(Context& context, Db* db,
   return manifest->yaml;
 }
 
-// Prints all or none, because `kubectl apply` at the end of a pipe does not see
-// this command's exit status.
+// Prints the manifests of all the named objects or of none, because `kubectl
+// apply` at the end of a pipe does not see this command's exit status.
 Status PrintManifests(Context& context, Db* db,
                       const history::ObjectFlags& objects,
                       const std::vector<std::string>& names,

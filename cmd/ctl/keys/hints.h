@@ -12,7 +12,8 @@ inline bool IsReadByPerson(const World& world) {
   return world.out_is_terminal && world.err_is_terminal;
 }
 
-// The Db for the lookups of cmd/history/suggest.h; null if there is none.
+// Returns the Db in which cmd/history/suggest.h looks for keys like a mistyped
+// one, or null if there is no Db.
 inline Db* DbForHints(Context& context) {
   const StatusOr<Db*> db = context.db();
   return db.ok() ? *db : nullptr;

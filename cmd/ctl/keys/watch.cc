@@ -183,7 +183,8 @@ line::Outcome Watch(Context& context, const WatchOptions& options) {
   Printer printer(&context, channel);
   printer.Add(*words);
   const KeyRange range = {words->request.key(), words->request.range_end()};
-  // The watch has been requested, so it misses nothing during the lookups.
+  // The watch has already been requested, so it misses no event while the hint
+  // looks for similar keys.
   if (IsReadByPerson(context) && !range.key.empty())
     NoteWatchOfNoKey(context, KeyBounds::Of(range));
   for (bool over = false; !over;) {

@@ -24,7 +24,7 @@ using Json = nlohmann::ordered_json;
 
 // etcd's name for systemd's journal, which captures stderr.
 constexpr std::string_view kJournal = "systemd/journal";
-// For each output: some 30,000 lines.
+// The most bytes that may wait for each log output, which is some 30,000 lines.
 constexpr size_t kQueuedLogBytes = 8 << 20;
 constexpr Duration kLogFlushTime = std::chrono::seconds(2);
 
@@ -98,7 +98,9 @@ std::string LineText(LogFormat format, std::string_view message,
   return line + "\t" + Dump(json);
 }
 
-// spdlog's own sinks for stdout and stderr share one mutex, and use stdio.
+// Writes log lines directly to a file descriptor. spdlog's own sinks for stdout
+// and stderr share one mutex and use stdio, so one stalled stream would block
+// the other.
 class DescriptorSink final : public spdlog::sinks::base_sink<std::mutex> {
  public:
   explicit DescriptorSink(int descriptor) : descriptor_(descriptor) {}

@@ -43,9 +43,9 @@ Status CheckLogRotation(const LogOptions& options);
 // writes its line before it returns, as a command in a terminal should.
 StatusOr<std::unique_ptr<Logger>> NewLogger(const LogOptions& options);
 
-// The same lines, for a process that serves. Each output has a LogQueue, so one
-// that stalls delays neither a caller nor another output. The destructor
-// flushes.
+// A logger for a server process, which writes the same lines as NewLogger. Each
+// output has a LogQueue, so one that stalls delays neither a caller nor another
+// output. The destructor flushes.
 class ServerLog : public Logger {
  public:
   static StatusOr<std::unique_ptr<ServerLog>> Open(const LogOptions& options);

@@ -59,8 +59,9 @@ Translators::value_type RemovesFrom() {
   return {Answer::descriptor(), TranslateBackAs<Answer>};
 }
 
-// Returns null for a message of etcd that has no keys. tests/proto/ checks that
-// these functions change exactly the keys of rpc/api/message_table.h.
+// Returns the function that adds or removes the key prefix in one of etcd's
+// messages, or null if the message has no keys. tests/proto/ checks that these
+// functions change exactly the keys that rpc/api/message_table.h lists.
 Translate TranslatorOf(const Descriptor* message) {
   static const auto* const kTranslators =
       new Translators{AddsTo<etcdserverpb::RangeRequest>(),
@@ -88,8 +89,8 @@ Translate TranslatorOf(const Descriptor* message) {
   return found == kTranslators->end() ? nullptr : found->second;
 }
 
-// How one message of a method is translated: by a function if it is etcd's, and
-// by its schema if it is Strata's.
+// How the key prefix is added to a request, or removed from a response: by a
+// function if it is etcd's, and by its schema if it is Strata's.
 struct Translation {
   Translate translate = nullptr;
   std::optional<wire::Schema> schema = std::nullopt;

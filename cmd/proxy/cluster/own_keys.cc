@@ -55,8 +55,9 @@ bool AddPrefixToFields(const std::string& prefix, wire::Schema schema,
 
 bool RemovePrefixFromFields(const std::string& prefix, wire::Schema schema,
                             std::string* response) {
-  // A key outside the namespace becomes empty. The end of the namespace thus
-  // becomes no bound, and a rule around it becomes the rule for all keys.
+  // A key that lacks the prefix becomes empty. So a range that ends at the end
+  // of the proxy's namespace becomes unbounded, and a rule for a shorter
+  // prefix, which covers the whole namespace, becomes the rule for all keys.
   const auto remove = [&prefix](wire::Flags flags, std::string* bytes) {
     if ((flags & kKeyOrEnd) == 0) return true;
     bytes->erase(0, bytes->starts_with(prefix) ? prefix.size() : bytes->size());

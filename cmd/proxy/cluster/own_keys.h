@@ -5,13 +5,16 @@
 
 #include "base/wire_fields.h"
 
-// KeyPrefix for the messages of proto/strata.proto, which have no generated
-// code. The schema of a message says which of its fields are keys. Both
-// functions return false if the message is malformed.
+// Adds and removes the proxy's key prefix (--namespace) in the messages of
+// proto/strata.proto, which have no generated code. The schema of a message
+// says which of its fields are keys. Both functions return false if the message
+// is malformed.
 namespace strata::proxy {
 
-// Also returns false for a string field that `schema` lacks, because a field of
-// a later release may be a key.
+// Both functions edit the encoded message in place, and return false if it is
+// malformed. AddPrefixToFields also returns false for a string field that
+// `schema` lacks. Such a field, from a later release, may be a key, so the
+// request must not be forwarded as it is.
 bool AddPrefixToFields(const std::string& prefix, wire::Schema schema,
                        std::string* request);
 bool RemovePrefixFromFields(const std::string& prefix, wire::Schema schema,

@@ -27,7 +27,8 @@ namespace {
 struct ArchiveRestoreOptions {
   ArchiveOptions archive = {};
   server::RestoreOptions member = RestoreArguments().restore;
-  // --to sets one of these two. Each also has a flag, as its older spelling.
+  // --to sets either to_revision or to_time. The older flags that set each of
+  // them directly still work.
   int64_t to_revision = 0;
   std::optional<std::string> to_time = std::nullopt;
   uint64_t to_index = 0;

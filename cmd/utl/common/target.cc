@@ -90,7 +90,8 @@ StatusOr<std::string> WalPath(Env* env, const Target& target) {
       target.data_dir.empty() ? target.file : target.data_dir;
   const std::string inside = WalIn(directory);
   if (!target.data_dir.empty() || IsDirectory(env, inside)) return inside;
-  // A program's log or Raft group has it one level higher than a store.
+  // A store has its log in member/wal. The directory of a program's own
+  // WriteAheadLog or RaftGroup has it in wal.
   const std::string folder = JoinPath(directory, "wal");
   return IsDirectory(env, folder) ? folder : directory;
 }

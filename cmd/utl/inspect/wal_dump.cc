@@ -51,7 +51,8 @@ std::string IdsText(const char* what, const std::vector<MemberId>& ids) {
   return text.empty() ? "" : std::string(", ") + what + text;
 }
 
-// The entries of a log that is not a store's are a program's own bytes.
+// Describes one entry of the log for printing. Unless the log belongs to a
+// key-value store, the entry's data is a program's own, and is not decoded.
 Parts EntryParts(std::string_view data, bool is_of_store) {
   const auto entry = raft::DecodeEntry(data);
   if (!entry.ok()) return {nullptr, nullptr, entry.status().message()};

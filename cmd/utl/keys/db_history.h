@@ -18,8 +18,8 @@ namespace strata::utl {
 StatusOr<std::unique_ptr<Db>> OpenHistory(const Context& context,
                                           const LiveTarget& target);
 
-// Adds `[KEY] [NAME...]`, for a command with Kubernetes' flags. `key` outlives
-// the command.
+// Adds the positional arguments `[KEY] [NAME...]` to a command that can also
+// select Kubernetes objects. `key` must outlive the command.
 void AddKeyOrObjects(Command* command, std::string* key);
 
 // Of the arguments `[KEY] [FILE]`, a single one is FILE unless --data-dir or

@@ -158,8 +158,9 @@ Json LeaseCell(LeaseId lease) {
   return HexId(static_cast<uint64_t>(lease.value()));
 }
 
-// Closes `source`, and says so if it had none of `keys`. The suggestions come
-// from the store's ordinary reader, if that can open the file.
+// Closes `source`, and prints a note if it had none of `keys`. The note's
+// suggestions of similar keys come from the store's ordinary reader, if that
+// can open the file.
 Status FinishKeys(const Context& context, const KeysArguments& options,
                   KeySource source, const KeyBounds& keys, bool found,
                   const std::string& when) {
@@ -195,7 +196,8 @@ Status ListKeys(const Context& context, const KeysArguments& options) {
               state.version, state.value_bytes, LeaseCell(state.lease)});
   }
   rows.Finish();
-  // A listing in pages ends with an empty one, which is no slip.
+  // A user who pages through the keys with --from ends with an empty page. That
+  // is no mistake, so it gets no note about missing keys.
   const bool found =
       !keys.empty() || options.prefix.empty() || !options.from.empty();
   return FinishKeys(context, options, std::move(source),

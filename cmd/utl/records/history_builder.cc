@@ -57,9 +57,10 @@ Status HistoryBuilder::Add(std::span<const HistoryLine> lines) {
   return Status::Ok();
 }
 
-// Say the triggers of an audit table are younger than the row "tea", and bob
-// changes its price. If that update counted as the key's creation, its revert
-// would delete the tea.
+// An update or a delete of a key that has no earlier value shows that part of
+// its past is unknown. Say the triggers of an audit table were added after the
+// row "tea" was inserted, and bob changes its price. If that update counted as
+// the key's creation, its revert would delete the tea.
 std::vector<const HistoryLine*> HistoryBuilder::FindUnknownPasts(
     std::span<const HistoryLine> lines) const {
   using enum HistoryLine::Kind;
@@ -81,9 +82,11 @@ std::vector<const HistoryLine*> HistoryBuilder::FindUnknownPasts(
   return unknown;
 }
 
-// The store records no delete of an absent key. The history would then lack who
-// deleted it, and a revert would take the rest of the revision for all of it.
-// So each such key first gets a lost version, in a revision of its own.
+// Puts a placeholder value for each key that the input deletes without having
+// given its value, because the store does not record the delete of an absent
+// key. The history would then lack who deleted the key, and a revert would
+// mistake the rest of that revision for all of it. The placeholders get a
+// revision of their own, and count as lost versions.
 Status HistoryBuilder::PutPlaceholders(
     std::span<const HistoryLine* const> unknown, int64_t micros) {
   TxnRequest txn;
@@ -154,7 +157,8 @@ Status HistoryBuilder::WriteRevision(std::span<const HistoryLine> lines,
   }
   store_->SetStamp(stamp);
   ASSIGN_OR_RETURN(const TxnResult result, store_->Txn(txn));
-  // A gap needs a revision to end at, even if its lines change nothing.
+  // A gap, which is a span of unknown history, needs a revision to end at. If
+  // the lines have changed no key, create that revision with a hidden change.
   if (store_->revision() < revision &&
       std::ranges::count(lines, kGap, &HistoryLine::kind) > 0) {
     TxnRequest filler;
@@ -210,7 +214,8 @@ void HistoryBuilder::AddGap(const HistoryLine& gap, int64_t micros) {
       &losses_);
 }
 
-// One gap of all keys is a compaction.
+// If the history of all keys is unknown up to the same revision, an ordinary
+// compaction expresses that. Anything else is uneven.
 bool HistoryBuilder::has_uneven_past() const {
   if (has_versions_in_gap_ || unknown_pasts_ > 0 || gaps_ > 1 ||
       last_partial_ != Revision())
@@ -230,13 +235,15 @@ Status HistoryBuilder::SetRules(std::span<const KeepRule> rules) {
   return Status::Ok();
 }
 
-// As in a purge, the store holds the history of all keys until a user or the
-// retention compacts it. A plain compaction would discard that of the keys
-// without a rule, and let the rules age theirs too early.
+// Compacts up to `last` as a purge does: the store moves the history of all
+// keys into kept history, and holds it until a user or the retention compacts
+// it. A plain compaction would discard that of the keys without a rule, and let
+// the rules age theirs too early.
 //
-// Under a prefix, a revert doubts a partial revision only up to
-// Db::PurgedRevision, and only a purge raises that. So if the source has had a
-// purge, the copy purges the hidden key, which costs it no history.
+// A revert under a prefix reports an incomplete revision as uncertain only up
+// to Db::PurgedRevision, and only a purge raises that. So if the exported store
+// has had a purge, the new store purges the internal key kPurgeKey, which costs
+// it no history.
 Status HistoryBuilder::CompactAndHold(Revision last) {
   keep::KeepChange change;
   if (last_purged_ != Revision()) {
@@ -249,8 +256,9 @@ Status HistoryBuilder::CompactAndHold(Revision last) {
   return store_.EndEntry();
 }
 
-// Only kept history can have losses and partial revisions, so the store must be
-// compacted up to the `last` of them, which may be 0.
+// Only kept history, which a compaction writes, can record that versions are
+// lost or that a revision is incomplete. So the store must be compacted up to
+// `last`, the last revision of that kind, which is 0 if there is none.
 Status HistoryBuilder::Compact(Revision last, std::span<const KeepRule> rules) {
   if (last == Revision()) return SetRules(rules);
   if (has_uneven_past()) {

@@ -30,14 +30,17 @@ class HistoryBuilder {
   Status Finish(std::span<const KeepRule> rules, Timestamp now);
 
   uint64_t changes() const { return changes_; }
-  // Deletes of keys that were already deleted, which change nothing.
+  // The number of deletes in the input whose key was already deleted. They
+  // change nothing.
   uint64_t absent_deletes() const { return absent_deletes_; }
   uint64_t gaps() const { return gaps_; }
-  // Updates and deletes of keys whose value no earlier line has given.
+  // The number of updates and deletes in the input whose key has no value from
+  // an earlier line.
   uint64_t unknown_pasts() const { return unknown_pasts_; }
   const std::string& first_unknown_key() const { return first_unknown_key_; }
-  // Whether the gaps and partial revisions are more than one compaction can
-  // express. The new store then needs kept history.
+  // Whether the input's history is incomplete in a way that one compaction
+  // cannot express, for example only for some keys or for part of a revision.
+  // Only kept history can record that, so the new store then needs it.
   bool has_uneven_past() const;
 
  private:
@@ -69,14 +72,17 @@ class HistoryBuilder {
   std::set<std::string> lost_;  // keys that now stand for a lost version
   Revision lost_until_;         // none did after this
   Revision last_partial_;
-  Revision last_purged_;  // the last partial one that a purge may have caused
+  // The last incomplete revision whose missing changes a purge may have
+  // removed.
+  Revision last_purged_;
   std::string lowest_, highest_;  // of all keys
   uint64_t changes_ = 0;
   uint64_t absent_deletes_ = 0;
   uint64_t gaps_ = 0;
   uint64_t unknown_pasts_ = 0;
   std::string first_unknown_key_;
-  // A compaction at the end of a gap would discard versions that are known.
+  // Whether the input has old versions from before the end of a gap, a span of
+  // unknown history. A compaction at the gap's end would discard them.
   bool has_versions_in_gap_ = false;
 };
 

@@ -256,8 +256,9 @@ class HistoryExport {
     return Status::Ok();
   }
 
-  // A revision that has changed an item and its index has lost nothing if the
-  // store has both changes, although the prefix selects only one of them.
+  // Returns whether the store still has all changes of `revision`, under any
+  // prefix. A revision that has changed an item and its index has then lost
+  // nothing, although the exported prefix selects only one of the two changes.
   StatusOr<bool> IsWholeInStore(Revision revision) {
     ChangeIterator changes = db_.Changes({.after = revision - 1,
                                           .until = revision,

@@ -66,8 +66,10 @@ Status HistoryImport::Finish() {
     return InvalidArgumentError("the input has no changes");
   std::vector<KeepRule> rules =
       reader_.rules().value_or(std::vector<KeepRule>());
-  // The source of an older export may have had any rules. Its gaps suggest that
-  // it had some, so the copy keeps everything until the user has chosen.
+  // An export of Strata 1.3 does not list the store's rules for keeping
+  // history. If its history is incomplete in an uneven way, the store probably
+  // had rules. So the new store keeps all history until the user has chosen
+  // rules.
   const bool keeps_all = lacks_rules() && builder_->has_uneven_past();
   if (keeps_all)
     rules.push_back({.age = Duration::max(), .max_bytes = INT64_MAX});
@@ -77,7 +79,8 @@ Status HistoryImport::Finish() {
       server::StageSnapshot(context_.env, member_, *staging_, Logger::Null())
           .status());
   RETURN_IF_ERROR(staging_->Install());
-  // An export has lines for the gaps of its keys with an unknown past.
+  // An export lists each span of unknown history as a line, so those lines are
+  // counted. For a table, count the changes whose key had no earlier value.
   Json result = {{"changes", written() - builder_->absent_deletes()},
                  {"gaps", reader_.is_export() ? builder_->gaps()
                                               : builder_->unknown_pasts()}};

@@ -24,8 +24,8 @@ constexpr char kOrderAdvice[] =
     "that order, correct the wrong time, or select max(at) OVER (ORDER BY id) "
     "as the time";
 
-// Seconds, or their thousandths, millionths or billionths. From 2001 on, the
-// number of digits tells which.
+// Parses a Unix time in seconds, milliseconds, microseconds or nanoseconds. For
+// times from 2001 on, the number of digits shows the unit.
 std::optional<int64_t> UnixMicros(std::string number) {
   const size_t digits = std::min(number.find('.'), number.size());
   number.erase(digits, 1);
@@ -211,7 +211,8 @@ StatusOr<bool> HistoryReader::ReadChange(HistoryLine* line) {
   RETURN_IF_ERROR(value.status());
   if (!*value) return false;
   line->record.value = **std::move(value);
-  // Other data may have a field of that name, and must not expire by it.
+  // Only in an export of Strata does "deadline" set the key's expiry. A user's
+  // table may have a column of that name with another meaning.
   if (const auto* deadline = records_.row().Find("deadline");
       is_export_ && !IsUnset(deadline)) {
     ASSIGN_OR_RETURN(const int64_t micros, MicrosOf(*deadline));
@@ -220,7 +221,8 @@ StatusOr<bool> HistoryReader::ReadChange(HistoryLine* line) {
   return true;
 }
 
-// Empty if a row of a table has none.
+// Returns the row's revision or transaction ID as text. It is empty if a
+// table's row has none.
 StatusOr<std::string> HistoryReader::ReadRevision() {
   if (!has_revisions()) return BytesOf("revision");
   const text::DataRow& row = records_.row();
@@ -243,7 +245,8 @@ Status HistoryReader::ReadStamp(HistoryLine* line) {
     if (revision < std::exchange(revision_, revision))
       return InvalidArgumentError(
           "the revision " + QuotedShort(line->revision) + " is out of order");
-    if (row.Find("time") == nullptr) return Status::Ok();  // etcd wrote it
+    // A change that etcd has written has no time.
+    if (row.Find("time") == nullptr) return Status::Ok();
   }
   ASSIGN_OR_RETURN(const auto* time, row.Require(layout_.time, "--time-field"));
   ASSIGN_OR_RETURN(line->micros, MicrosOf(*time));
@@ -302,14 +305,18 @@ StatusOr<int64_t> HistoryReader::MicrosOf(const text::DataRow::Field& time) {
     }
   }
   if (nanos) micros = *nanos / 1000;
-  if (micros == 0) micros = 1;  // a common time for seed rows; 0 is "unknown"
+  // Tables often date their initial rows to the Unix epoch, but here 0 means an
+  // unknown time.
+  if (micros == 0) micros = 1;
   if (micros && engine::Stamp{*micros}.known()) return *micros;
   return InvalidArgumentError(
       "the field " + QuotedShort(time.name) + " is " + QuotedShort(word) +
       ", and not a time such as 2026-03-01T14:00:05Z or 1772370000");
 }
 
-// One of them may be what a missing field is called in this table.
+// Fails if the table lacks the field for the author or for deletions, but has a
+// field that the import does not use. That field may be the missing one under
+// another name.
 Status HistoryReader::CheckUnusedFields() const {
   const text::DataRow& row = records_.row();
   const std::string author = layout_.author.value_or("author"),
@@ -332,7 +339,8 @@ Status HistoryReader::CheckUnusedFields() const {
   return Status::Ok();
 }
 
-// These fields have their usual names, and the import is wrong without them.
+// Warns about unused fields whose names suggest that the import is wrong
+// without them, such as a transaction ID.
 void HistoryReader::NoteIgnoredFields() {
   const text::DataRow& row = records_.row();
   if (const auto* const id =
@@ -358,8 +366,9 @@ void HistoryReader::NoteIgnoredFields() {
   }
 }
 
-// Sorting by time swaps two changes of a key if the later transaction began
-// first. Such rows are close to each other, so the recent keys are enough.
+// Uses the rows' IDs to detect rows in the wrong order. Sorting by time swaps
+// two changes of a key if the later transaction began first. Such rows are
+// close to each other, so the recent keys are enough.
 void HistoryReader::NoteRowId(const std::string& key) {
   const auto* const field = FindAnyField(
       records_.row(), {"audit_id", "history_id", "event_id", "id"});

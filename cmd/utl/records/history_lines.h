@@ -63,9 +63,11 @@ class HistoryReader {
   // they have.
   bool has_revisions() const { return is_export_ || !layout_.revision.empty(); }
   bool is_export() const { return is_export_; }
-  // Those of an export. A table has none, and nor has an export of Strata 1.3.
+  // The rules for keeping history that an export lists. Unset for a table, and
+  // for an export of Strata 1.3.
   const std::optional<std::vector<KeepRule>>& rules() const { return rules_; }
-  // Whole lines about what may have been misread in a table.
+  // Returns warnings about what may have been misread in a table. Each warning
+  // ends with a newline.
   std::string Warnings() const;
 
  private:
@@ -98,22 +100,27 @@ class HistoryReader {
   bool is_export_ = false;
   bool ended_ = false;  // the export's last line has been read
   std::optional<std::vector<KeepRule>> rules_;
-  // An export of Strata 1.3 does not have it, so a purge may be the cause of
-  // any of its partial revisions.
+  // The exported store's Db::PurgedRevision. An export of Strata 1.3 lacks it,
+  // so by default a purge may be the cause of any incomplete revision.
   int64_t purged_revision_ = INT64_MAX;
   uint64_t rows_ = 0;
   uint64_t changes_ = 0;
   int64_t micros_ = 0;    // of the previous row
   int64_t revision_ = 0;  // of an export
 
-  // These are for a table.
+  // The remaining fields are used only when the input is a table, and not an
+  // export of Strata.
   int64_t first_micros_ = 0;
   int64_t latest_micros_ = 0;
-  uint64_t repeated_times_ = 0;  // that the local clock has shown twice
+  // The number of local times that were ambiguous, because the clock was set
+  // back.
+  uint64_t repeated_times_ = 0;
   std::string field_warnings_;
   // The hashes of recent keys, each with the ID of its last row.
   std::vector<std::pair<size_t, int64_t>> recent_ids_;
-  uint64_t misplaced_line_ = 0;  // the first whose ID is below that one
+  // The first line whose row ID is lower than that of its key's previous row,
+  // which suggests that the rows are sorted wrongly. 0 if there is none.
+  uint64_t misplaced_line_ = 0;
 };
 
 }  // namespace strata::utl

@@ -48,10 +48,12 @@ StatusOr<Operation> OperationReader::Read(const text::DataRow::Field* field,
 StatusOr<Operation> OperationReader::Decode(const text::DataRow::Field& field,
                                             bool has_value) {
   std::string word = Lower(Trimmed(field.text));
-  // pandas writes these for a column of numbers with an empty cell.
+  // pandas writes integers as 0.0, 1.0 and 2.0 if their column has an empty
+  // cell.
   if (word == "0.0" || word == "1.0" || word == "2.0") word.resize(1);
-  // In a flag, 1 is a deletion. In Envers it is an update, and only the name of
-  // the column shows that before the first 2.
+  // In a boolean column, 1 means a deletion. In the column "revtype" of
+  // Hibernate Envers, 1 means an update and 2 a deletion. Until a 2 appears,
+  // only the column's name tells them apart.
   const std::string name = Lower(field.name);
   if (name == "revtype") {
     if (word == "0") return Operation::kInsert;

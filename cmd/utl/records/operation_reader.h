@@ -19,7 +19,8 @@ class OperationReader {
   // `field` is null if the row has no operation. `has_value` says whether the
   // row's value is neither null nor empty.
   StatusOr<Operation> Read(const text::DataRow::Field* field, bool has_value);
-  // Whole lines about the rows so far.
+  // Returns warnings about operations that may have been misread in the rows so
+  // far. Each warning ends with a newline.
   std::string Warnings() const;
 
  private:

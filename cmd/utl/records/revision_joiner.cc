@@ -10,16 +10,19 @@
 namespace strata::utl {
 namespace {
 
-// What a line takes in memory besides its bytes, also in the store.
+// The estimated memory for one line besides its key and value, both here and in
+// the store.
 constexpr uint64_t kLineOverhead = 512;
-// Rows that only share their time and author are split beyond this size.
+// Rows without a transaction ID form one revision if they share their time and
+// author. Such a revision is split when it exceeds this size.
 constexpr uint64_t kJoinedBytesMax = 64 << 20;
-// Transactions wait for more of their rows until together they have this size.
+// Transactions stay in memory, in case more of their rows follow, until
+// together they have this size.
 constexpr uint64_t kWaitingBytesMax = 32 << 20;
 // A larger revision is refused.
 constexpr uint64_t kRevisionBytesMax = uint64_t{1} << 30;
 
-// It is never 0.
+// Never returns 0, which marks a free slot in a NameSet.
 size_t HashOf(const std::string& name) {
   return std::max<size_t>(std::hash<std::string>()(name), 1);
 }
@@ -108,16 +111,18 @@ auto RevisionJoiner::FindById(const HistoryLine& line)
                   ", so it is not one transaction; check --revision-field, "
                   "and sort the rows by the audit table's ID");
   }
-  // After so long, the ID has more likely been used again.
+  // If a transaction ID returns after such a long time, the database has more
+  // likely reused the ID than continued the transaction.
   if (&group != &groups_.back() &&
       line.micros - group.lines.back().micros > kTransactionMicrosMax)
     return ContinuesTooLate(line);
   return found->second;
 }
 
-// PostgreSQL gives all rows of a transaction one time. A stamp that returns
-// after another time may therefore be the rest of a transaction. It may also be
-// a new one under a coarse clock, so only an ID can decide.
+// Groups rows that have no transaction ID by their stamp, which is their time
+// and author. PostgreSQL gives all rows of a transaction one time, so a stamp
+// that returns after another time may be the rest of a transaction. With a
+// coarse clock it may also be a new transaction, so only an ID can decide.
 auto RevisionJoiner::FindByStamp(const HistoryLine& line)
     -> StatusOr<Groups::iterator> {
   if (!groups_.empty()) {

@@ -42,7 +42,8 @@ class RevisionJoiner {
   struct Group {
     std::vector<HistoryLine> lines = {};
     uint64_t bytes = 0;
-    std::optional<std::string> author = {};  // of the first line with a stamp
+    // The author of the group's first change that has a time or an author.
+    std::optional<std::string> author = {};
     // A key of this group that a later group has changed too. This group's
     // transaction must have ended by then.
     std::optional<std::string> released_key = {};
@@ -79,8 +80,9 @@ class RevisionJoiner {
   std::unordered_map<std::string, Group*> last_writers_;  // by key
   NameSet taken_ids_;
 
-  // For rows without an ID. A stamp is a time with an author, and it has ended
-  // once a row has had another time.
+  // These group the rows that have no transaction ID, by their stamp, which is
+  // a time together with an author. A stamp has ended once a later row has had
+  // another time.
   int64_t stamp_micros_ = 0;
   std::vector<std::string> open_stamps_;
   NameSet ended_stamps_;

@@ -26,7 +26,8 @@ struct AdviceArguments {
   std::string snapshots;
 };
 
-// Takes the applied index and the members from the leaves that have them.
+// If the visited B+tree page is a leaf that has the applied log index or the
+// cluster's members, copies them into `state`.
 void ReadLeaf(const engine::btree::Checker::Visit& visit, StateFacts* state) {
   if (!visit.page.is_leaf() || visit.bucket.size() != 1) return;
   engine::btree::Item item;
