@@ -200,7 +200,8 @@ std::optional<uint64_t> Cluster::ReadSize() {
 Usage Cluster::ReadProcessUsage(bool scrape) {
   if (servers_ != nullptr) {
     Usage usage = servers_->ReadUsage();
-    // A sync would disturb the run, so only Settle makes the count complete.
+    // Syncing the file system would disturb the measurement, so this count
+    // omits cached writes until Settle has synced them.
     const std::optional<uint64_t> device =
         DeviceWrittenBytes(servers_->directory(), /*sync=*/false);
     if (device && usage.written_bytes) usage.written_bytes = device;

@@ -28,7 +28,8 @@ void AddRecord(DataRecord record, Records* records) {
   records->all.push_back(std::move(record));
 }
 
-// `keys` is that of --keys, or 0.
+// Returns how many records to use. `keys` is the value of --keys, or 0 if that
+// flag was not given.
 uint64_t RecordCount(uint64_t keys, uint64_t record_bytes) {
   return keys != 0 ? keys
                    : std::clamp<uint64_t>(kUsualBytes / record_bytes, 1,
@@ -82,7 +83,8 @@ bool IsOptionWorkload(const std::string& name) {
 // The names in arguments such as "page-size,mlock" and "compression".
 std::vector<std::string> NamesIn(const std::vector<std::string>& arguments) {
   std::string names = Lower(text::Joined(arguments, ","));
-  std::ranges::replace(names, '_', '-');  // as the library spells them
+  // Accept the library's spelling too, such as page_size.
+  std::ranges::replace(names, '_', '-');
   return text::ParseList(names);
 }
 
@@ -120,7 +122,8 @@ StatusOr<std::vector<OptionWorkload>> SelectWorkloads(
   });
   const auto locking =
       std::ranges::find(workloads, "mlock", &OptionWorkload::name);
-  // The database, its index, and the space that a new file takes.
+  // Estimate the memory to lock: the database, its index, and the space that a
+  // new file takes.
   const uint64_t locked =
       3 * records.bytes() + 200 * records.all.size() + (1 << 20);
   if (locking == workloads.end() || CanLockMemory(locked)) return workloads;

@@ -16,12 +16,14 @@ namespace strata::bench {
 // option_workloads.h. A file of that name is a workload file instead.
 bool NamesOptionWorkload(const std::vector<std::string>& arguments);
 
-// For arguments that have named no workload: NotFound with a hint, if one of
-// them is not a file and resembles the name of an option.
+// Returns NotFound with a hint if one of the arguments is not a file, and
+// resembles the name of an option's workload. Call it if no argument has named
+// such a workload.
 Status CheckForMisspelledOption(const std::vector<std::string>& arguments);
 
 // Runs the workloads that the arguments name, on the records of the file `data`
-// or, if that is empty, on generated ones. The conclusions are the advice.
+// or, if that is empty, on generated ones. The report's conclusions advise
+// which options to set.
 StatusOr<Report> SweepOptions(const Context& context,
                               const WorkloadFlags& flags,
                               const std::string& data,

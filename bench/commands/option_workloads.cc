@@ -15,7 +15,9 @@ namespace {
 
 // --- the workloads ---
 
-// Covers 99% of the values, up to the size from which copies gain little.
+// Returns the value of DbOptions::index_value_bytes to try. It is large enough
+// for the index to hold copies of 99% of the values, but at most kMost, beyond
+// which copies gain little.
 size_t LimitOfCopies(const Records& records) {
   constexpr size_t kLeast = 256, kMost = 16 << 10;
   if (records.all.empty()) return kLeast;
@@ -29,7 +31,8 @@ size_t LimitOfCopies(const Records& records) {
   return std::clamp(std::bit_ceil(*large), kLeast, kMost);
 }
 
-// A value of one of BtreeOptions. `name` is that of --set, and of the field.
+// Returns the choice that sets one field of BtreeOptions to `value`. `name` is
+// the field's name as --set spells it.
 OptionChoice OfBtree(const std::string& name, const std::string& value,
                      const std::string& flag, const std::string& in_code) {
   std::string field = name;
@@ -82,13 +85,16 @@ struct Effects {
 
   std::vector<std::string> gains = {};  // "'get-disk' to 0.05×"
   std::vector<std::string> costs = {};
-  // The table marks these, but the rounds are too few to rule out chance.
+  // Differences that the table of results marks, but for which the rounds are
+  // too few to rule out chance.
   std::vector<std::string> unsure = {};
   bool gains_first_row = false;
 };
 
-// Some results hardly vary, so even a difference of no consequence can be
-// certain. The tables call one of less than a tenth a tie too.
+// Returns whether `ours` is lower in every round, and by more than a tenth.
+// Some results hardly vary, so even a negligible difference can be
+// statistically certain. The tables also call a difference of less than a tenth
+// a tie.
 bool IsAlwaysLower(const MetricSummary& ours, const MetricSummary& theirs) {
   return ours.better == Better::kLower && ours.max() < theirs.min() &&
          ours.median() * 1.1 < theirs.median();
@@ -200,7 +206,8 @@ const OptionChoice* Advise(const OptionWorkload& workload,
 
 std::vector<OptionWorkload> OptionWorkloads(const Records& records) {
   const std::string limit = std::to_string(LimitOfCopies(records));
-  // The edits must make several times this many revisions.
+  // The number of revisions that automatic compaction keeps. The workload's
+  // edits must make several times as many, so that compactions have an effect.
   const std::string kept =
       std::to_string(std::clamp<size_t>(records.all.size() / 4, 2, 10'000));
   std::vector<OptionWorkload> all = WorkloadsOfTheFile();
@@ -250,7 +257,9 @@ std::vector<OptionWorkload> OptionWorkloads(const Records& records) {
 }
 
 void AddAdvice(const std::vector<OptionWorkload>& workloads, Report* report) {
-  if (report->interrupted) return;  // the best choice may be missing
+  // An interrupted run may not have measured the best choice, so it gives no
+  // advice.
+  if (report->interrupted) return;
   std::vector<std::string> lines;
   std::vector<const OptionChoice*> to_use;
   bool has_conditions = false;

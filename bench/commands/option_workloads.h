@@ -16,7 +16,8 @@ struct OptionChoice {
   std::string label = {};  // its column in the table
   std::string engine = "strata";
   std::vector<Setting> tuning = {};
-  // How to set it; empty for the default.
+  // How a user sets this value in each interface. All are empty for the
+  // default.
   std::string flags = {};  // of stratad
   std::string code = {};   // an assignment to a field of DbOptions
   Setting option = {};     // of C and Python
@@ -24,19 +25,22 @@ struct OptionChoice {
 
 struct OptionWorkload {
   std::string name = {};
-  // Rows of the suite for --data. The option exists to improve the first.
+  // The measurements to run, as named in the results of --data. The option
+  // exists to improve the first of them.
   std::vector<std::string> rows = {};
   std::vector<OptionChoice> choices = {};  // the first is the default
-  // Completes "use it if ...". Empty if only the measured costs speak against
-  // the option. One with a condition is left out of the settings to use.
+  // When the option is advisable, as text that completes "use it if ...". Empty
+  // if only the measured costs speak against the option. An option that has a
+  // condition is left out of the recommended settings.
   std::string condition = {};
   bool compacts = true;  // see RecordsRound
 };
 
-// The name for all of them.
+// The argument that selects the workloads of all options.
 inline constexpr char kAllOptions[] = "options";
 
-// The choices depend on the sizes of the records, and the names do not.
+// Returns the workloads of all options. The values that they try depend on the
+// sizes of `records`, but their names do not.
 std::vector<OptionWorkload> OptionWorkloads(const Records& records);
 
 // Adds a conclusion for each workload that the report has, and then the

@@ -93,7 +93,8 @@ class StoreTarget : public Target {
         .memory_bytes = above(now.rss_anon_bytes, baseline_.rss_anon_bytes),
         .mapped_bytes = above(now.rss_file_bytes, baseline_.rss_file_bytes),
         .disk_bytes = AllocatedBytes(options_.directory)};
-    // A sync would disturb the run, so only Settle makes the count complete.
+    // Syncing the file system would disturb the measurement, so this count
+    // omits cached writes until Settle has synced them.
     const WrittenBytes written =
         CountWrittenBytes(options_.directory, /*sync=*/false);
     // Linux counts none on tmpfs, or without I/O accounting.

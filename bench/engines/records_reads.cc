@@ -149,7 +149,8 @@ class RecordsReads {
     return store.status();
   }
 
-  // As if another program had taken the memory of a store that is open.
+  // Measures gets after the open store's files were evicted from memory, as
+  // happens when another program needs that memory.
   Status Evicted() {
     ASSIGN_OR_RETURN(const auto store,
                      OpenStore(round_.engine, round_.options));

@@ -244,7 +244,10 @@ class RecordsSuite {
     return Status::Ok();
   }
 
-  // After the edits, a store has free space to keep track of.
+  // Measures what a short-lived program pays to open the store with a cold
+  // cache, put one key, and close the store. It runs after the records have
+  // been rewritten, so that the time includes the cost of tracking the free
+  // space that those edits have left.
   Status MeasureShortRuns() {
     constexpr size_t kRuns = 10;
     monitor_->Show("open-put");

@@ -26,8 +26,9 @@ struct HistoryRound {
 // The rows that can be selected. Those of the writes are always measured.
 std::vector<std::string> HistoryRowNames();
 
-// Returns the metrics, which bench/README.md defines, and notes. They are
-// of the whole process. A wrong result is DataLoss.
+// Runs one round of the history benchmark, and returns its notes and the
+// metrics that bench/README.md defines. The metrics cover the whole process. If
+// the store returns a wrong result, the error is DataLoss.
 StatusOr<Measurement> RunHistoryRound(const HistoryRound& round);
 
 }  // namespace strata::bench

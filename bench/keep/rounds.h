@@ -19,8 +19,9 @@ struct KeepRound {
   Monitor* monitor = nullptr;
 };
 
-// docs/stratabench.md defines the loads, and bench/README.md the rows. A wrong
-// result is DataLoss.
+// Each function runs one round of a benchmark of kept history.
+// docs/stratabench.md defines the workloads, and bench/README.md the metrics.
+// If the store returns a wrong result, the error is DataLoss.
 StatusOr<std::vector<Metric>> RunKeptReads(const KeepRound& round);
 StatusOr<std::vector<Metric>> RunKeptPods(const KeepRound& round);
 StatusOr<std::vector<Metric>> RunKeptYear(const KeepRound& round);

@@ -39,9 +39,11 @@ bool SyncFileSystem(const std::string& path);
 std::optional<uint64_t> DeviceWrittenBytes(const std::string& path,
                                            bool sync = true);
 
-// The same or, if there is no such device, ProcessStat::written_bytes. That
-// takes a small write for a whole folio, which may be megabytes. So results
-// that are not `of_device` must go through LeaveWritesUnjudged.
+// The bytes written according to the block device or, if there is no single
+// device, according to ProcessStat::written_bytes. The latter counts a small
+// write as a whole folio of the page cache, which may be megabytes. So results
+// that are not `of_device` must go through LeaveWritesUnjudged, which keeps
+// them from being ranked.
 struct WrittenBytes {
   uint64_t bytes = 0;
   bool of_device = false;

@@ -75,8 +75,9 @@ struct Measurement {
 // `seconds`.
 void AddLatencyMetrics(Measurement* measurement);
 
-// Keeps tables and verdicts from ranking the metrics of bytes written, because
-// they are a process's own count, and adds a note that says so.
+// Keeps tables and verdicts from ranking the metrics of bytes written, and adds
+// a note that says why. Use it if the bytes were counted for the process and
+// not for the device, which can overstate them.
 void LeaveWritesUnjudged(Measurement* measurement);
 
 // A named line of text: {"durability", "every write is synced"}.

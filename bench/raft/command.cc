@@ -9,7 +9,8 @@
 namespace strata::bench {
 namespace {
 
-// Three logs of a few segments each.
+// The disk space that the benchmark needs: three members' logs, of a few
+// segment files each.
 constexpr uint64_t kRaftSpaceBytes = uint64_t{3} << 29;
 
 using RaftWork = std::function<StatusOr<Measurement>(const RaftRound&)>;
@@ -28,7 +29,8 @@ Trial RaftTrial(const RunOptions& options, const RaftRound& round,
     result.target = target;
     result.workload = workload;
     AddLatencyMetrics(&result);
-    // A floor is no competitor.
+    // A floor measures only the unavoidable system calls. It is a lower bound
+    // and not a competitor, so its results are not ranked.
     for (Metric& metric : result.metrics) metric.better = Better::kNeither;
     return std::vector{std::move(result)};
   };

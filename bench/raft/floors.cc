@@ -21,13 +21,14 @@
 namespace strata::bench {
 namespace {
 
-// A file of zeros that is overwritten from its start, as a log's segment is.
+// Imitates the unavoidable disk work of a write-ahead log: it fills a file with
+// zeros, and then overwrites that file from its start.
 class FloorLog {
  public:
   Status Create(const std::string& path) {
     ASSIGN_OR_RETURN(file_, Env::Posix()->Open(path, OpenMode::kCreate));
-    // In small writes, because the kernel may otherwise cache, and later write
-    // back, the file in units of megabytes.
+    // Fill the file in small writes, because the kernel may otherwise cache,
+    // and later write back, the file in units of megabytes.
     const std::string zeros(4096, '\0');
     for (uint64_t at = 0; at < kBytes; at += zeros.size())
       RETURN_IF_ERROR(file_->WriteAt(at, zeros));

@@ -10,7 +10,8 @@
 namespace strata::bench {
 namespace {
 
-// It counts the commands, so each result shows that none was lost or repeated.
+// A state machine that returns the number of commands so far, so that each
+// result shows that no command was lost or repeated.
 class CommandCount final : public StateMachine {
  public:
   std::string Apply(uint64_t /*index*/, std::string_view /*command*/) override {
@@ -30,8 +31,9 @@ class CommandCount final : public StateMachine {
   uint64_t count_ = 0;
 };
 
-// A lone command is a blocking call. With more in flight, each callback
-// proposes the next command, so all but Run works on the member's thread for
+// Proposes commands, and records their latencies. With one command in flight,
+// it uses the blocking Propose. With more, each callback proposes the next
+// command, so all methods but Run are called on the member's thread for
 // callbacks.
 class Proposer {
  public:
@@ -71,7 +73,8 @@ class Proposer {
   void EndIfIdle() {
     if (in_flight_ == 0) ended_.set_value();
   }
-  // Returns whether to go on.
+  // Checks one command's result, and records its latency. Returns whether to
+  // propose another command.
   bool Record(Clock::time_point began, const StatusOr<std::string>& got) {
     if (!error_.ok()) return false;
     error_ = got.ok() ? round_.monitor->CheckInterrupt() : got.status();

@@ -33,7 +33,8 @@ enum class RaftFloor {
   // Three processes write and sync it. The first waits for itself and one more.
   kThreeMembers,
 };
-// The same work with system calls alone.
+// Measures a lower bound for RunRaftGroup, by doing the work that `floor` names
+// with plain system calls and no Raft.
 StatusOr<Measurement> RunRaftFloor(RaftFloor floor, const RaftRound& round);
 
 // Forked processes, which are killed with this object or with this process.
@@ -44,7 +45,7 @@ class Followers {
   Followers(const Followers&) = delete;
   Followers& operator=(const Followers&) = delete;
 
-  // The process prints the error of `work`, and exits.
+  // Runs `work` in a child process, which prints the error, if any, and exits.
   Status Fork(const std::function<Status()>& work);
 
  private:

@@ -18,7 +18,7 @@ struct Contender {
   std::string name;
   const MetricSummary* metric = nullptr;
 
-  // What the table shows.
+  // Targets are ranked by their median, because that is what the table shows.
   double median() const { return metric->median(); }
 };
 
@@ -37,7 +37,9 @@ std::string Winner(const std::vector<Contender>& ranked) {
   }
   // The best was chosen after the fact, so every pair counts as a comparison.
   const size_t pairs = ranked.size() * (ranked.size() - 1) / 2;
-  // Those that the table shows behind are named only if no other is close.
+  // Both lists hold targets that the best one has not clearly beaten. Those in
+  // `behind` were worse in every round, and are named only if no target
+  // overlaps with the best one.
   std::vector<std::string> overlapping, behind;
   for (const Contender& other : std::span(ranked).subspan(1)) {
     if (other.metric->values.size() < 2 || best.metric->values.size() < 2) {

@@ -11,9 +11,10 @@
 
 namespace strata::bench {
 
-// Whether `ours` is better by more than the noise, as one of this many
-// `comparisons`. It must also be better in every round, as for the star in a
-// table, so that no verdict contradicts the table above it.
+// Returns whether `ours` beats `theirs` by more than the noise, allowing for
+// the total number of `comparisons`. `ours` must also be better in every round.
+// The tables of results require that for their star too, so no verdict
+// contradicts the table above it.
 bool Beats(const MetricSummary& ours, const MetricSummary& theirs,
            size_t comparisons);
 

@@ -206,7 +206,8 @@ TEST(Winners, NeedMoreThanNoise) {
                            testing::StartsWith("w: c wins in p99")));
 }
 
-// The table gives a star only to a result that is the best in every round.
+// A table of results gives its star only to a target that is the best in every
+// round. The conclusion below the table must not claim more.
 TEST(Winners, AreNeitherReversedByAnOutlierNorSurerThanTheTable) {
   Report report;
   for (int round = 0; round < 40; ++round) {
