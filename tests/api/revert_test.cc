@@ -91,7 +91,9 @@ TEST_P(RevertTest, ListsTheRevisionsThatHadKeysOutsideThePrefix) {
   const Revision after = Put("x", "");
   const Revision before = Write("", WriteBatch().Put("a", "").Put("k1", ""));
   const Revision whole = Write("", WriteBatch().Put("k2", "").Put("k3", ""));
-  for (int i = 0; i < 40; ++i) Put("x", "");  // the next one is read separately
+  // These puts move the next revision so far away that the revert reads it in a
+  // separate call.
+  for (int i = 0; i < 40; ++i) Put("x", "");
   const Revision behind = Write("", WriteBatch().Put("k4", "").Put("z", ""));
   const RevertResult done =
       db_->Revert({.after = after, .prefix = "k"}).value();
@@ -219,7 +221,7 @@ TEST_P(RevertTest, ACompactedRevisionMustBeWholeOrNeedsAPrefix) {
     const RevertResult done =
         db_->Revert({.revision = part, .prefix = "k"}).value();
     EXPECT_EQ(done.partial, std::vector{part});
-    // Nothing shows that the missing change was not one of k6.
+    // The store cannot rule out that the missing change was one of the key k6.
     EXPECT_EQ(done.uncertain, std::vector{part});
     EXPECT_FALSE(done.complete);
   }

@@ -149,8 +149,9 @@ class ScriptAfterCrashTest : public LibraryTest {
  protected:
   ScriptAfterCrashTest() { UseBucket(); }
 
-  // Leaves the directory as a crash after "a" would, with an outdated bookmark.
-  // If `continues`, it is a copy, and the original archives "b" too.
+  // Leaves the directory as a crash after the put of "a" would, so its record
+  // of how far the archive has come is outdated. If `continues` is set, that
+  // directory is a copy, and the original store goes on to archive "b" too.
   void Crash(bool continues) {
     const auto db = Open();
     CHECK_OK(db->WaitArchived(Revision(), kPatience));

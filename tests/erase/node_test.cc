@@ -166,7 +166,8 @@ TEST_F(NodeErasureTest, AnIoErrorWhileTheLogIsReplacedIsReturnedPromptly) {
     Open();
     FillAndCompact();
     const auto erasure = node_->NewErasure();
-    // The poll that begins this step only posts its first write.
+    // The poll that begins the step kLog only queues that step's first write,
+    // which has not run yet when this loop ends.
     while (erasure->progress().step != EraseStep::kLog) {
       node_.RunFor(milliseconds(10));
       ASSERT_FALSE(erasure->Poll({}).value());

@@ -160,7 +160,9 @@ INSTANTIATE_TEST_SUITE_P(
                                 .index_value_bytes = 16000,
                                 .seed = 5}));
 
-// No key is secret here, so only a copy of a value can be in the index.
+// The secret is only in values, so the index can hold it only as a copy of a
+// value. The erasure must remove such copies even if they were written under an
+// earlier setting of index_value_bytes.
 TEST_F(SecretsTest, AnErasureReachesTheCopiesOfAnEarlierLimit) {
   options_.index_value_bytes = 16000;
   Open();

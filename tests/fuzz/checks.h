@@ -51,7 +51,8 @@ void CheckRoundTrip(std::string_view bytes, const auto& decode,
   CHECK(encode(*second) == encoded) << ToHex(encoded);
 }
 
-// The same for a type with the methods Decode and Encode.
+// Checks the same round trip of decoding and encoding for a type that has the
+// methods Decode and Encode.
 template <typename Message>
 void CheckRoundTrip(std::string_view bytes) {
   CheckRoundTrip(bytes, Message::Decode,

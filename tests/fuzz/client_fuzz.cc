@@ -1,6 +1,6 @@
 // Fuzzes the client's decoders of a member's responses. A result has only
-// key-values that can be read, and Strata's own messages survive being written
-// again. No nesting overflows the stack.
+// key-values that can be read, and Strata's own messages are unchanged by
+// encoding and decoding them again. No nesting overflows the stack.
 
 #include <algorithm>
 #include <array>
@@ -81,7 +81,7 @@ void TestMembers(std::string_view bytes) {
   CHECK_LE(DecodeMembers(bytes).size(), bytes.size());
 }
 
-// A page has the same events as a watch.
+// A page of history encodes its events as a watch does.
 void TestHistoryPage(std::string_view bytes) {
   const auto page = rpc::HistoryPage::Decode(bytes);
   if (!page.ok()) return;
@@ -96,7 +96,7 @@ void TestMessage(std::string_view bytes) {
   fuzz::CheckRoundTrip(bytes, kDecode, kEncode);
 }
 
-// The first byte selects one of these.
+// The first byte of the fuzzer's input selects one of these tests.
 constexpr std::array<void (*)(std::string_view), 13> kTests = {
     TestRange,
     TestResult<DecodePut>,

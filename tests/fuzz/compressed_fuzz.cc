@@ -1,7 +1,8 @@
-// Fuzzes the elements of a compressed key table and the records of its
-// dictionaries, behind valid checksums. A row has its recorded size or is
-// DataLoss, and a search finds the same row as a walk. A whole compressed
-// file, without the checksums of its pages, reaches the reader of its catalog.
+// Fuzzes the stored rows of a compressed key table and the records of its
+// dictionaries. The target adds valid checksums, so that the input reaches the
+// parsers. A row must decompress to its recorded size or give DataLoss, and a
+// search must find the same row as a scan. The target also opens a whole
+// compressed file without page checksums, to fuzz the reader of its catalog.
 
 #include <string>
 #include <vector>
@@ -30,7 +31,7 @@ const RowDecompressor& Decompressor() {
 }
 
 void CheckRow(const StoredRow& row) {
-  // Larger rows take too long, and have no other code.
+  // Skip large rows, which take too long and exercise no further code.
   if (row.plain_bytes() > 1 << 20) return;
   std::string buffer;
   const auto plain = Decompressor().Decompress(row, &buffer);
@@ -40,7 +41,8 @@ void CheckRow(const StoredRow& row) {
 
 void TestElement(std::string_view body) {
   const std::string bytes = '\0' + fuzz::WithChecksum(body);
-  // Unlike a string, a vector ends with its last byte, as the sanitizer needs.
+  // Copy the bytes into a vector. Unlike a string, it has no spare byte at its
+  // end, so the sanitizer detects a read of even one byte too many.
   const std::vector<char> exact(bytes.begin(), bytes.end());
   const std::string_view value(exact.data(), exact.size());
   std::string last_key;
@@ -142,7 +144,8 @@ void TestCompressed(fuzz::Input input) {
   if (parser == Parser::kFile) TestFile(&input);
 }
 
-// Has each form of a key, of revisions and of a codec.
+// Returns a sample group of compressed rows that uses every encoding of keys,
+// of revisions and of values.
 std::string GroupSample(DictionaryId id, std::string_view dictionary) {
   RowCompressor compressor(id, dictionary);
   GroupBuilder group;
@@ -163,7 +166,8 @@ std::string GroupSample(DictionaryId id, std::string_view dictionary) {
   return std::string(group.Finish().substr(1 + sizeof(uint32_t)));
 }
 
-// Release 1.0 gave each row an element, with a whole frame.
+// Returns a sample in the format of release 1.0, which stored each row
+// separately as a whole zstd frame.
 std::string SingleRowSample() {
   std::string frame(ZSTD_compressBound(kDictionary.size()), '\0');
   frame.resize(ZSTD_compress(frame.data(), frame.size(), kDictionary.data(),

@@ -22,7 +22,7 @@ namespace {
 using engine::Table;
 namespace keep = engine::keep;
 
-// The bits of the shape.
+// The bits of the input's first byte, which selects the variant of the store.
 constexpr uint8_t kCompressed = 1;
 constexpr uint8_t kShortLog = 2;  // it lacks the first entries
 constexpr uint8_t kNoChecksums = 4;
@@ -45,7 +45,8 @@ constexpr MemberId kMember(0xa1);
 enum class Place { kRow, kLogRecord, kDatabase, kLog, kIndex, kCount };
 
 struct Edit {
-  // Without bytes, the edit cuts `content` off.
+  // Overwrites a part of `content` with `bytes`. If `bytes` is empty, it
+  // truncates `content` at the offset instead.
   void ApplyTo(std::string* content) const {
     const size_t at = offset % (content->size() + 1);
     const size_t replaced = inserts ? 1 : bytes.size();
@@ -308,7 +309,7 @@ DamagedStore MakeDamagedStore(Input input) {
       edits.empty()};
   Env* const env = store.env.get();
 
-  // Most inputs change no row, and so can share a file.
+  // Most inputs change no row, so they reuse a cached database file.
   static const std::vector<TableRow> kRows = MakeRows();
   static std::string unedited[kNoIndex];
   std::string& shared = unedited[shape & (kCompressed | kNoChecksums)];

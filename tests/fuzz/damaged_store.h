@@ -22,9 +22,10 @@ struct DamagedStore {
   bool intact = true;  // the input has asked for no damage
 };
 
-// The first byte selects the shape of the store. Each edit after it changes a
-// row or a record of the log before that gets its checksum, or bytes of a file.
-// In one shape the pages have no checksums, as if etcd had written them.
+// Builds the store, and damages it as `input` says. The first byte selects the
+// store's variant. Each edit after it changes either bytes of a file, or a row
+// or log record before its checksum is computed. In one variant the pages have
+// no checksums, as if etcd had written them.
 DamagedStore MakeDamagedStore(Input input);
 
 std::vector<std::string> DamagedStoreSamples();

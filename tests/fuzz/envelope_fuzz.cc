@@ -1,5 +1,6 @@
-// Fuzzes the envelope of a shared log's entries, with and without a valid
-// checksum. An error names the entry, and an envelope survives being written
+// Fuzzes the envelope, which is the header that Strata wraps around each entry
+// of a shared log, with and without a valid checksum. An error must name the
+// entry, and a decoded envelope must be unchanged by encoding and decoding it
 // again.
 
 #include <string>

@@ -17,7 +17,8 @@ namespace {
 
 constexpr uint64_t kRecordBytesMax = 1 << 20;
 
-// The bits of the first byte.
+// The bits of the input's first byte, each of which selects an option of the
+// import.
 constexpr char kHistory = 1;
 constexpr char kLenient = 2;  // only rows, as stratabench and stratactl read
 constexpr char kWhole = 4;

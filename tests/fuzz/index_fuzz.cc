@@ -1,7 +1,7 @@
-// Fuzzes the formats of engine/index/format.md. An index file gets changes in
-// its parts, whose checksums are then corrected: each read succeeds, or is
-// DataLoss with an offset. The manifest and the rows of times and of deadlines
-// survive being written again.
+// Fuzzes the formats of engine/index/format.md. The input changes parts of an
+// index file, and the target then corrects their checksums. Each read must
+// succeed, or give DataLoss with an offset. The manifest and the rows of times
+// and of deadlines must be unchanged by encoding and decoding them again.
 
 #include <algorithm>
 #include <cstddef>
@@ -24,7 +24,8 @@ enum class Parser { kFile, kManifest, kTimes, kDeadlines, kCount };
 constexpr uint64_t kFileId = 0x1234;
 constexpr int kKeys = 100;  // four leaves
 
-// With `paths`, the heads of the keys are equal, so the file has separators.
+// With `paths`, many keys begin with the same bytes. The index file then cannot
+// tell them apart by those bytes, and must store separator keys.
 std::string KeyOf(int number, bool paths) {
   const std::string digits = std::to_string(1000 + number);
   return paths ? digits.substr(0, 2) + (number < 50 ? "a" : "b") +
@@ -44,7 +45,8 @@ struct IndexFile {
   std::vector<FilePart> parts = {};
 };
 
-// Finds the parts by their checksums, and so needs no parser of its own.
+// Finds the checksummed parts of an index file by searching for checksums that
+// match, so that the test needs no parser of its own.
 std::vector<FilePart> FindParts(std::string_view file) {
   constexpr size_t kPartBytesMax = 512;
   std::vector<FilePart> parts;

@@ -1,6 +1,8 @@
-// Fuzzes the rows, blocks and log entries of kept history, behind valid
-// checksums. An invalid row is DataLoss, a valid one survives being written
-// again, and log entries keep the policy's regions in order.
+// Fuzzes the rows, blocks and log entries of kept history. The target adds
+// valid checksums, so that the input reaches the parsers. An invalid row must
+// give DataLoss, and a valid one must be unchanged by encoding and decoding it
+// again. After any log entry, the key ranges (regions) of the Policy must be in
+// order.
 
 #include <zstd.h>
 
@@ -62,8 +64,9 @@ void TestRows(fuzz::Input* input) {
   CheckRowError(checker.Finish());
 }
 
-// The input has the number of items, the fields after the frame, and the items.
-// The fuzzer cannot see into zstd, so the target compresses them.
+// Builds a block of kept history from the input, which has the number of items,
+// the fields that follow the zstd frame, and the items. The fuzzer cannot
+// produce valid zstd frames, so this function compresses the items.
 std::string BlockRowOf(fuzz::Input* input) {
   static ZSTD_CCtx* const kContext = ZSTD_createCCtx();
   const int64_t count = input->Byte();
@@ -86,7 +89,8 @@ void TestVersions(const std::string& row) {
   if (!loaded.ok()) return;
   const Version& last = block.items().back();
   const std::string key = VersionRowKey(kBaseRun, last.kv.key, last.begin);
-  // A store has no empty key, so the encoder gives that no hash.
+  // Do not re-encode a block with an empty key. A store has no such key, so the
+  // encoder computes no hash for it.
   if (!block.items()[0].kv.key.empty() && TableChecker().Add(key, row).ok()) {
     static BlockEncoder encoder;
     CHECK_OK(TableChecker().Add(key, encoder.Encode(block.items(), 1).value()));
@@ -116,7 +120,8 @@ void TestJournal(const std::string& row) {
 
 void TestEntries(fuzz::Input* input) {
   Policy policy;
-  // An entry may add 256 regions, and each costs time in all later entries.
+  // Apply only a few log entries. Each may add 256 key ranges to the policy,
+  // and each range slows down all later entries.
   for (int i = 0; i < 8 && !input->empty(); ++i) {
     const std::string entry = fuzz::WithChecksum(input->Bytes(kPartBytesMax));
     CheckRowRoundTrip<KeepChange>(entry);
@@ -145,7 +150,8 @@ void TestKept(fuzz::Input input) {
   if (parser == Parser::kEntries) TestEntries(&input);
 }
 
-// These three are the inverses of what the tests above do with their input.
+// The next three functions build sample inputs, in the formats that the tests
+// above parse.
 std::string Part(std::string_view bytes) {
   CHECK_LE(bytes.size(), kPartBytesMax);
   return fuzz::SampleFor(bytes.size(), bytes);
@@ -193,7 +199,8 @@ std::vector<std::string> KeptSamples() {
   BlockEncoder encoder;
   const std::string block = encoder.Encode(versions, 1).value();
   const std::string journal = encoder.Encode(changes).value();
-  // A change so early that the creation of its key is below every revision.
+  // This sample has a change so early that its key's computed creation revision
+  // is below every valid revision.
   std::string earliest;
   FieldWriter write(&earliest);
   write(UINT64_MAX, 0, 0, std::string_view("a"));

@@ -30,7 +30,8 @@ constexpr char kInsert[] = R"(
     REPLACE INTO kine(id, name, created, deleted, create_revision, lease, value)
     VALUES(?, ?, ?, ?, ?, ?, ?))";
 
-// A cell begins with one of these. Any lower byte is a small integer.
+// In the fuzzer's input, each cell of the table begins with one of these type
+// bytes. Any lower byte is itself the value, a small integer.
 enum Cell : uint8_t { kNull = 250, kReal, kLarge, kBlob, kText, kCompactKey };
 
 void Bind(fuzz::Input* input, sqlite3_stmt* insert, int column) {
@@ -102,7 +103,8 @@ void TestKineFile(fuzz::Input input) {
   Env* const env = Env::Posix();
   CHECK_OK(env->Open(path, OpenMode::kCreate).value()->WriteAt(0, file));
   const Status status = ReadKineFile(path);
-  // A file in WAL mode may have got two more.
+  // If the file is in WAL mode, SQLite may have created two more files next to
+  // it.
   for (const char* suffix : {"", "-wal", "-shm"})
     env->Remove(path + suffix).IgnoreError();
   fuzz::CheckError(status, Code::kFailedPrecondition, "kine");

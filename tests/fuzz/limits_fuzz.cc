@@ -1,5 +1,6 @@
 // Fuzzes the stored limits of tenants, and the log entries that change them.
-// Both survive being written again, and a change is idempotent.
+// Both must be unchanged by encoding and decoding them again, and applying a
+// change twice must equal applying it once.
 
 #include <string>
 #include <vector>

@@ -1,5 +1,6 @@
-// Fuzzes the messages between processes that share a store. A message is
-// refused, or survives being written again. No nesting overflows the stack.
+// Fuzzes the messages between processes that share a store. A message must be
+// refused, or be unchanged by encoding and decoding it again. No nesting
+// overflows the stack.
 
 #include <array>
 #include <string>
@@ -51,7 +52,7 @@ void TestNesting(std::string_view bytes) {
     CHECK_OK(Rewritten<TxnResult>(message));
 }
 
-// The first byte selects one of these.
+// The first byte of the fuzzer's input selects one of these tests.
 constexpr std::array kTests = {TestReply,
                                TestNesting,
                                TestMessage<Request>,

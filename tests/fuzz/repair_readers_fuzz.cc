@@ -71,7 +71,8 @@ void TestReaders(const fuzz::DamagedStore& store) {
     CHECK_OK(state->Check(file));
     ReadBuckets(file, *state);
     ReadIndex(*state, options);
-    // A member's row may be invalid, and is then not guessed.
+    // The damage may make a cluster member's row invalid. The reader must then
+    // report the damage, and not guess the member's identity.
     const Status identity =
         Identity::Read(options.env, kMember + "/snap", file, *state, log)
             .status();

@@ -58,7 +58,8 @@ std::vector<std::string> SnapSamples() {
                                .name = "<a>",
                                .client_urls = {"http://a:2379"}};
   const Membership members = {{{member.id, member}}, {MemberId(7)}, "3.5.0"};
-  // The empty event history alone is longer than libFuzzer's inputs.
+  // Shorten the sample: the empty event history of etcd's v2 store alone is
+  // longer than libFuzzer's inputs.
   std::string v2_store = EncodeV2Store(members, LogIndex(9));
   for (size_t at = 0; (at = v2_store.find("null,null")) != std::string::npos;)
     v2_store.erase(at, sizeof "null");

@@ -74,7 +74,7 @@ std::vector<std::string> Samples() {
 }  // namespace strata::fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  // This form of a zone needs no files.
+  // A time zone in this POSIX form needs no zoneinfo files.
   static const int kZoneSet = setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
   CHECK_EQ(kZoneSet, 0);
   tzset();

@@ -19,8 +19,9 @@ constexpr uint64_t kHeaderOffset = 512;
 constexpr size_t kRecordBytesMax = 255;
 constexpr FakeEnvOptions kSmallDisk = {.file_bytes_max = 1 << 20};
 
-// The first two numbers of a checkpoint are offsets. The input has their
-// differences from the right ones, so that its records can change their sizes.
+// Writes a plan file from the input. The first two numbers of the plan's
+// checkpoint are file offsets. The input gives them as differences from the
+// correct offsets, so that they stay valid when the fuzzer resizes a record.
 void WritePlan(fuzz::Input* input, File* file) {
   std::string checkpoint = input->Bytes(kRecordBytesMax);
   ChangeWriter records(file, kHeaderOffset);

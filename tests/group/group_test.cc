@@ -282,7 +282,8 @@ TEST_F(GroupTest, AStuckApplyFillsTheQueueAndLosesNothing) {
   while ((refusal = At("a")->Propose(std::string(8000, 'a'), count)).ok())
     ++accepted;
   EXPECT_EQ(refusal.code(), Code::kResourceExhausted);
-  // The commands of the entry that is being applied no longer count.
+  // The limit is 4,096 waiting calls. A few more are accepted, because the
+  // commands of the log entry that is being applied no longer count as waiting.
   EXPECT_GE(accepted, 4096u);
   EXPECT_LE(accepted, 4096u + 6);
   TallyOf("a").applies.Set(true);
@@ -404,7 +405,8 @@ TEST_F(GroupTest, ConcurrentRemovalsLeaveAMajorityRunning) {
   Found({"a", "b", "c", "d"});
   ASSERT_EQ(At("a")->TransferLeadership("a"), Status::Ok());
   Grow("a", "e");
-  // A member that has failed does not run, although its process does.
+  // A member whose state machine has thrown counts as down, although its
+  // process is still running.
   TallyOf("e").throws_at = "e throws";
   ASSERT_TRUE(At("a")->Propose("e throws").ok());
   AwaitError("e").IgnoreError();

@@ -5,8 +5,8 @@
 namespace strata::sim {
 namespace {
 
-// The simulator's network, on which each message needs a handshake, as one
-// that rpc/peer/ posts does.
+// A transport on the simulator's network. It performs the members' handshake
+// for each message, as the real transport in rpc/peer/ does.
 class GreetingTransport final : public raft::Transport {
  public:
   GreetingTransport(const GroupHost::World& world, MemberId self, Loop* loop)

@@ -24,19 +24,22 @@ struct GroupTruth {
   void Violate(const std::string& what) {
     if (violation.empty()) violation = what;
   }
-  // Some member has `command` at `position`.
+  // Records that some member has applied `command` at `position`, and checks
+  // that against the order so far.
   void Observe(size_t position, uint64_t command);
 
   std::vector<uint64_t> order;
   std::set<uint64_t> applied;
-  std::set<uint64_t> refused;  // with an error that promises no effect
-  size_t acknowledged = 0;     // this much of `order`
+  // The commands that failed with an error which promises that they have no
+  // effect.
+  std::set<uint64_t> refused;
+  size_t acknowledged = 0;  // this much of `order`
   uint64_t restores = 0;
   std::string violation;  // the first
 };
 
-// The machine of one member. It outlives the member's crashes only if it
-// pretends to have files of its own.
+// The state machine of one member. It survives the member's crashes only if it
+// pretends to store its state in files of its own.
 class Ledger final : public StateMachine {
  public:
   explicit Ledger(GroupTruth* truth) : truth_(truth) {}
@@ -69,7 +72,8 @@ class GroupHost {
 
   Status Start(uint64_t seed);
   void Crash(const PowerLoss& loss);
-  // The next start has an empty directory.
+  // Discards the member's data, so that its next start finds an empty
+  // directory.
   void LoseDirectory(bool joins);
   void SetPaused(bool paused);
   // Slows each step of one of the member's loops, which `which` chooses.

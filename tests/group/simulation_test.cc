@@ -56,8 +56,9 @@ class GroupRun {
     return truth_.violation;
   }
 
-  // Without faults, the leader's Apply takes ten seconds for each batch, while
-  // more is proposed than its applier can queue. Returns the terms that passed.
+  // Makes the leader's Apply take ten seconds for each batch, and proposes more
+  // commands than the leader can queue for applying. No faults are injected.
+  // Returns the number of Raft terms that have passed.
   uint64_t SlowDownLeader() {
     network_.SetFaults({});
     GroupHost* const host = current_[0];
@@ -167,7 +168,8 @@ class GroupRun {
         host->member()->TransferLeadership(AnyHost()->name(), [](auto) {});
     }
   }
-  // The old member goes on running, often with an empty directory.
+  // Begins to replace the member on `host`. The old member keeps running, often
+  // with an empty directory.
   void Replace(GroupHost* host) {
     if (leaving_ != nullptr || !host->ledger().size()) return;
     leaving_ = host;

@@ -1,4 +1,5 @@
-// A key-value store and a program's Raft group refuse each other.
+// Tests that the members of a key-value store and those of a program's own Raft
+// group refuse each other.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

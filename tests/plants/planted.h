@@ -6,8 +6,8 @@
 #include <vector>
 
 // Injected bugs (mutants) for tests to find. A test that links
-// //tests/plants:MODULE gets copies of the module's files with the bugs of its
-// lists, and selects which bug is active.
+// //tests/plants:MODULE gets copies of the module's source files that contain
+// all bugs listed for that module, and selects which bug is active.
 namespace strata::planted {
 
 struct Mistake {

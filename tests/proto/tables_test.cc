@@ -93,7 +93,8 @@ class Survey {
       CheckRoot(*method.output_type(), info.messages.response, &found.response);
       return;
     }
-    // codecs_test.cc shows that Strata's copies of etcd's messages are exact.
+    // For Strata's own copy of one of etcd's methods, compare with etcd's
+    // method. codecs_test.cc shows that the copied messages are exact.
     const protobuf::MethodDescriptor& etcd =
         info.is_own() ? *declared_.at(std::string(info.messages.same_as))
                       : method;
@@ -128,7 +129,8 @@ class Survey {
 
   void CheckOwn(const Descriptor& type, wire::Schema schema,
                 const FieldPath& outer, std::vector<StringField>* found) {
-    // The lists of these only describe them, and omit the numbers.
+    // For these messages, the table of fields is only a description, and may
+    // omit the numeric fields.
     const std::set<std::string_view> partial = {"KeyValue", "ResponseHeader",
                                                 "RangeRequest", "RangeResponse",
                                                 "UsageRequest"};
@@ -237,7 +239,8 @@ TEST(TablesTest, AnInjectedMethodOrFieldIsReported) {
 std::set<std::string> AuditedNames(const Survey& survey,
                                    const MethodInfo& info) {
   std::set<std::string> names;
-  // The audit log has formats of its own for these.
+  // The audit log has special formats for changes of limits and for recoveries,
+  // so it does not list their fields.
   if (info.path.empty() || info.Has(kIsLimitChange | kIsRecovery)) return names;
   if (const auto schema = FindSchema(info.messages.request)) {
     for (const wire::FieldInfo& field : *schema) {

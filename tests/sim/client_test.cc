@@ -100,7 +100,8 @@ class Program {
   uint64_t calls() const { return calls_; }
 
  private:
-  // The table of methods decides what is retried.
+  // These settings leave `retry` unset, so rpc/api/method_table.h decides which
+  // calls are retried.
   client::CallSettings Terms() const {
     return {.timeout = seconds(5), .needs_leader = true};
   }

@@ -148,13 +148,15 @@ TEST_F(FullDisksTest, OneIsFullAndOneIsDown) {
   ExpectAllAccept();
 }
 
-// In some rounds, the member declines the last put, and takes it within the
-// same tick because the quorum needs it. No later commit follows.
+// In some rounds, the member with the full disk first declines the last put,
+// and then accepts it within the same Raft tick because the quorum needs it. No
+// later commit follows, and the member must still serve reads.
 TEST_F(FullDisksTest, AFullMemberThatHasEveryEntryServesReads) {
   Member* const full = followers_[0];
   followers_[1]->Kill();
   for (int round = 0; round < 100; ++round) {
-    // The restart shifts its ticks against those of the leader.
+    // Restart the member at a varying time, to shift its Raft ticks against
+    // those of the leader.
     full->Kill();
     full->env()->SetCapacity(100 * kSmallDisk);
     cluster_.RunFor(std::chrono::milliseconds(7 * round % 100));

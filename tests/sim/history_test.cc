@@ -604,7 +604,8 @@ TEST_P(OldLeaderTest, Issue15247ADeposedLeaderEndsNoLease) {
   const LeaseId lease(77);
   CHECK_OK(Grant(old, lease, 3));
   CHECK_OK(PutUnder(old, "a", lease));
-  // The pause does not count against the lease, so it has to be nearly over.
+  // The time for which the leader is paused does not count against the lease.
+  // So let the lease nearly expire before the pause.
   RunFor(milliseconds(2900));
   old->Pause();
   cluster_->network().Cut(cluster_->AllWays(*old));

@@ -543,7 +543,8 @@ TEST_F(LeaseTest, ALeaderThatIsCutOffRenewsNothing) {
   EXPECT_FALSE(Renew(old, 7).ok());
 }
 
-// A holder with one renewal in flight, as etcd's client, of a lease of 3 s.
+// Simulates the holder of a lease of 3 s. Like etcd's client, it has at most
+// one renewal in flight.
 class RenewingHolderTest : public LeaseTest {
  protected:
   RenewingHolderTest() { Grant(7, 3); }
@@ -555,7 +556,7 @@ class RenewingHolderTest : public LeaseTest {
       cluster_.RunFor(seconds(1));
     }
   }
-  // The holder has stopped renewing.
+  // Checks that the lease expires, now that the holder has stopped renewing it.
   void ExpectTheLeaseToEnd() {
     cluster_.RunFor(seconds(5));
     EXPECT_TRUE(cluster_.Leader()->node()->Leases().empty());

@@ -55,8 +55,8 @@ enum class Fault {
   kWipe,         // a member loses its disk
   kCrashRejoin,  // a member that is rejoining crashes
   kEmptyMember,  // a new member starts, and no operator adds it
-  // Stalls of what the members share, in some runs, in addition to other
-  // faults.
+  // The next two faults stall all members together. Some runs inject them in
+  // addition to the other faults.
   kAllPause,       // as when their host takes a snapshot
   kAllDisksStall,  // as when their storage network hangs
 };

@@ -6,8 +6,9 @@
 namespace strata::sim {
 namespace {
 
-// Only the tests of raft/ and wal/ find these, and history_test.cc the last: it
-// needs a leader that is paused just before a lease ends.
+// The injected bugs that the simulation need not find. The tests of raft/ and
+// wal/ find them, except the last one, which history_test.cc finds: it needs a
+// leader that is paused just before a lease ends.
 constexpr std::string_view kFoundElsewhere[] = {
     "raft/commit_old_term",       "raft/persist_replaced",
     "raft/count_incoming_only",   "raft/overlapping_changes",

@@ -554,7 +554,8 @@ void Workload::BeginWatch(Watching* watching, Member* member) {
   request.range.end = wanted.end;
   request.no_delete = wanted.no_delete;
   request.prev_kv = wanted.prev_kv;
-  request.progress_notify = true;  // so each compaction brings a bookmark
+  // With this, each compaction also sends the watcher a progress notification.
+  request.progress_notify = true;
   watching->start = watching->log.resume();
   request.start = Revision(watching->start);
   watching->stream->Watch(request);

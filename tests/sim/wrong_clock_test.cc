@@ -171,7 +171,9 @@ TEST(RetentionTest, WarnsOfAJumpButNotOfTimeThatPasses) {
   }
 }
 
-// A rule trims only what is compacted, so the loss comes long after the jump.
+// A rule discards only versions that are compacted. So a jump of the clock can
+// make it discard versions too early long after the jump, and the store must
+// remember the jump until then.
 TEST(RetentionTest, RemembersAJumpUntilACompactedRevisionAgesByIt) {
   Cluster cluster({.members = 1});
   ASSERT_EQ(cluster.StartAll(), Status::Ok());
@@ -198,8 +200,9 @@ TEST(RetentionTest, RemembersAJumpUntilACompactedRevisionAgesByIt) {
   EXPECT_EQ(watch.GapAfter(*member->store(), before + 1, 24h), std::nullopt);
 }
 
-// After a start, any gap may have been a jump. But the store was in use here,
-// and only the kept keys were not.
+// After a restart, a long interval between two recorded times may have been a
+// jump of the clock. Here only the keys with a rule were idle, while other keys
+// were written all along, so the store must not suspect a jump.
 TEST(RetentionTest, TakesNoPauseOfTheKeptKeysForAJump) {
   Cluster cluster({.members = 1});
   ASSERT_EQ(cluster.StartAll(), Status::Ok());

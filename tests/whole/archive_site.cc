@@ -25,7 +25,8 @@ class ArchiveSite final : public ProcessSite {
   void End() override {
     Check(server_.AwaitMetric("strata_archive_revision",
                               static_cast<double>(truth_.revision().value())));
-    // A purge or a rule is no revision, so only a clean stop surely uploads it.
+    // A purge or a change of rules creates no revision, so the wait above does
+    // not cover it. Only a clean stop is sure to upload it to the archive.
     Check(server_.Stop(SIGTERM));
     EndWithRestore(&run_, truth_, Env::Posix(), archive_url(),
                    folder_ + "/restored");

@@ -106,7 +106,8 @@ void Reader::History(const std::string& key) {
     if (change.kv->mod_revision >= newer) run_.Fail("it is out of order");
     listed.insert(newer = change.kv->mod_revision);
   }
-  // The value that the key had at its floor is listed too.
+  // The history must also list the version that was current at the key's floor,
+  // which is the oldest revision that the store must still be able to read.
   const Truth::Key& right = truth_.keys().at(key);
   for (const Version& version : right.versions) {
     if (version.revision <= last() && !listed.contains(version.revision) &&
@@ -160,7 +161,8 @@ void Reader::Changes(const Selection& selection, Revision after,
   if (!got.ok()) return CheckRefusal(got.status(), selection, after);
   truth_.Age(run_.Now());
   std::vector<const Version*> right = ChangesOf(selection, options);
-  // A repair writes the changes of a revision again, in an order of its own.
+  // A repair rewrites the changes of a revision, possibly in another order. So
+  // for a copy of the store, compare them sorted by key.
   if (last_) {
     std::ranges::stable_sort(right, {}, [](const Version* version) {
       return std::tie(version->revision, version->key);
@@ -193,8 +195,9 @@ void Reader::Watch() {
   const auto got = scene_.Retry(
       [&](Db* db) { return ReadWatch(db, after + 1, right.size()); });
   truth_.Age(run_.Now());
-  // A watch is etcd's call, and ends at any compaction. One that starts exactly
-  // there may show the deletes of a purge's revision, which Changes omits.
+  // Watch is part of etcd's API, so it cannot read before any compaction, even
+  // where a rule keeps the history. A watch that starts exactly at the
+  // compaction may show the deletes of a purge's revision, which Changes omits.
   if (after < truth_.etcd_compacted()) return;
   if (!got.ok()) run_.Fail("the watch fails: ", got.status());
   for (size_t i = 0; i < right.size(); ++i) {

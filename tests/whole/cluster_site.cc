@@ -23,7 +23,8 @@ using sim::Fault;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// The nemesis stops after this time, and the cluster must then recover.
+// The nemesis, which injects the faults, stops after this time. The cluster
+// must then recover.
 constexpr Duration kFaultsLast = seconds(300);
 constexpr Duration kRecoveryMax = seconds(90);
 
@@ -157,7 +158,8 @@ ClusterSite::ClusterSite(Run* run, Truth* truth, sim::Cluster* cluster)
       [this](MemberId to) { nemesis_.SnapshotComes(to); });
   nemesis_.SetOnLine(
       [this](Time, const std::string& line) { run_.Trace("fault: ", line); });
-  // No majority then outvotes a member whose clock is wrong.
+  // In some runs the members cannot compare their clocks, so no majority
+  // corrects a member whose clock is wrong.
   if (random_.OneIn(4)) cluster_.network().HideClocks();
   CHECK_OK(cluster_.StartAll());
   while (!HasConverged()) SleepFor(milliseconds(100));
@@ -176,8 +178,8 @@ ClusterSite::ClusterSite(Run* run, Truth* truth, sim::Cluster* cluster)
   root_ = Connect(user());
   if (has_users_) guest_ = Connect(Text(kGuestName));
   if (run_.Has(Topic::kNetwork)) network_.SetBreaks(300);
-  // A read that meets a flipped bit in an open database fails, and no client
-  // can tell from which member. tests/sim has that fault.
+  // Flip no bits in open databases. A read that meets one fails, and a client
+  // cannot tell which member has caused the error. tests/sim covers that fault.
   nemesis_.SpareOpenDatabases();
   nemesis_.Allow([this](Fault fault) { return run_.Has(TopicOf(fault)); });
   nemesis_.Start();
@@ -208,7 +210,8 @@ void ClusterSite::Propose(etcdserverpb::InternalRaftRequest request) {
   CHECK_OK(*outcome);
 }
 
-// Runs on the world's own thread, also while the workload waits.
+// Looks after the cluster and the injected faults every 50 ms. It runs on the
+// simulator's own thread, so it also runs while the workload is blocked.
 void ClusterSite::Attend() {
   loop_->After(milliseconds(50), [this] { Attend(); });
   Check(nemesis_.Attend());
@@ -216,8 +219,9 @@ void ClusterSite::Attend() {
   const size_t were_up = std::exchange(members_up_, 0);
   for (size_t i = 0; i < cluster_.size(); ++i) {
     sim::Member& member = cluster_.member(i);
-    // The nemesis starts no member after its end, although an earlier fault may
-    // still stop one. Only a leader knows whether a removal has succeeded.
+    // Restart a stopped member here, because the fault injector starts none
+    // once it has ended, although an earlier fault may still stop one. Skip a
+    // removed member; only a leader knows whether a removal has succeeded.
     sim::Member* const leader = cluster_.Leader();
     if (faults_ended_ && !member.running() &&
         (leader == nullptr ||
@@ -246,7 +250,8 @@ void ClusterSite::NoteFaults() {
     const uint64_t count = nemesis_.counts()[fault];
     if (std::exchange(noted_[fault], count) == count) continue;
     run_.Note(TopicOf(Fault(fault)));
-    // A full disk may come and go between two calls of Attend.
+    // A disk may fill and be freed between two calls of Attend. So any injected
+    // full disk allows the store to have lost kept history.
     if (Fault(fault) == Fault::kFullDisk) truth_.LoseKeptHistory();
   }
 }
@@ -313,8 +318,8 @@ bool ClusterSite::Excuses(const Status& error) {
   const bool is_of_space = error.code() == Code::kResourceExhausted &&
                            error.reason() != Reason::kNoSpace &&
                            truth_.may_have_losses();
-  // A member forgets its tokens when it restarts. A client gives up if that has
-  // happened after each of its last logins.
+  // A member forgets its login tokens when it restarts. A client logs in again,
+  // but gives up if a restart has followed each of its last few logins.
   const bool is_of_token = error.code() == Code::kUnauthenticated &&
                            loop_->Now() < last_restart_ + seconds(10);
   if (error.code() != Code::kUnavailable &&
@@ -326,11 +331,10 @@ bool ClusterSite::Excuses(const Status& error) {
   return true;
 }
 
-// A request can wait in the member that received it, in a paused member to
-// which it was forwarded, and for some seconds in one that knows no leader.
-// A forwarded request waits in a member until that member has a leader, as in
-// etcd. After that it is in a leader's log or nowhere, and so a later write
-// that commits comes after it.
+// Waits until no failed write can still take effect. A request can wait in the
+// member that received it, in a paused member to which it was forwarded, and,
+// as in etcd, in a member that knows no leader. After those waits it is in a
+// leader's log or nowhere, so a later write that commits comes after it.
 void ClusterSite::Settle() {
   constexpr Duration kDeliveryMax = seconds(8);
   while (network_.HasUnansweredCalls()) SleepFor(milliseconds(20));
@@ -392,13 +396,15 @@ void ClusterSite::End() {
   const Topic ending = DrawEnding(&run_);
   if (ending == Topic::kRepair) {
     while (!HasConverged()) SleepFor(milliseconds(10));
-    // The ending must know all damage, to say what the repair may lose.
+    // Undo the flipped bits that no member has noticed. The repair test must
+    // know all damage, to decide what the repair may lose.
     cluster_.Leader()->UndoUnnoticedRot();
     const auto disk =
         cluster_.Leader()->env()->AfterPowerLoss(PowerLoss::Everything());
     return EndWithRepairs(&run_, truth_, *disk, "data", /*has_crashed=*/true);
   }
-  // A member sends the state that it has, which may lag behind the leader's.
+  // A backup has the state of the member that serves it, which may lag behind
+  // the leader's. Give all members time to catch up.
   SleepFor(seconds(1));
   scene.Do("the backup", [](Db* db) { return db->Snapshot("backup"); });
   ending == Topic::kRestore

@@ -34,7 +34,8 @@ DbOptions DrawDbOptions(Run* run, Topic ending) {
     options.shrink = {.free_bytes = 32 << 10, .step_bytes = 8 << 10};
   }
   if (run->Has(Topic::kLimit)) options.max_txn_ops = random.Between(8, 12);
-  // The last revisions always stay, so that the truth can follow the expiries.
+  // Always keep the last few revisions, so that the test can still read the
+  // deletes of expired keys into its model of the store (Truth).
   if (run->Has(Topic::kRetention)) {
     options.auto_compaction = {
         .keep_age = seconds(run->AnyOf({0, 30})),
@@ -120,7 +121,8 @@ class EmbeddedSite final : public Site {
   Duration downtime_{};  // in all
   Duration clock_error_{};
   bool is_full_ = false;
-  // A store notices only some time later that its disk has space again.
+  // Until this time, errors for lack of space are excused. A store notices only
+  // after a delay that its disk has space again.
   Time full_until_{};
 };
 
@@ -135,7 +137,8 @@ void EmbeddedSite::Open() {
   db_ = *std::move(opened);
 }
 
-// A store whose disk has no power can write nothing more, like a killed one.
+// Closes the store. Unless `cleanly` is set, it first cuts the disk's power, so
+// that the store can write nothing more, as if it had been killed.
 void EmbeddedSite::Close(bool cleanly) {
   if (!cleanly) disk_.PowerOffAt(1);
   AnnounceClose();
@@ -166,8 +169,9 @@ void EmbeddedSite::Boot() {
   Open();
 }
 
-// A clock that is wrong already usually keeps its error. One that is years off
-// may also begin again a little earlier, as it does without a battery.
+// Makes the store's clock wrong. If it is wrong already, it usually keeps its
+// error. A clock that is years off may also restart from a slightly earlier
+// time, as one without a battery does.
 void EmbeddedSite::SetWrongClock() {
   if (clock_error_ == Duration::zero() || random_.OneIn(5)) {
     SetClockError(DrawClockError(&run_));
@@ -278,7 +282,8 @@ void EmbeddedSite::End() {
       return of_archive ? db->WaitArchived({}, seconds(600))
                         : db->Snapshot("backup");
     });
-    // A purge or a rule is no revision, so WaitArchived does not wait for it.
+    // A purge or a change of rules creates no revision, so WaitArchived does
+    // not wait for it. A clean close uploads it.
     Close(/*cleanly=*/true);
     return EndWithRestore(&run_, truth_, &disk_,
                           of_archive ? kArchiveUrl : "backup", "restored");

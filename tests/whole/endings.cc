@@ -12,7 +12,8 @@
 namespace strata::whole {
 namespace {
 
-// An import numbers the revisions afresh, and turns leases into deadlines.
+// Returns whether `got` is what an import should make of `version`. An import
+// renumbers the revisions, and turns leases into deadlines.
 bool IsImportOf(const WatchedChange& got, const Version& version,
                 const Commit& commit) {
   constexpr Duration kLeastTtl = std::chrono::milliseconds(1);
@@ -28,8 +29,9 @@ bool IsImportOf(const WatchedChange& got, const Version& version,
           got.deadline == version.deadline);
 }
 
-// Each version from the floor on must have come along, in its order. Adds the
-// new revision of each to `renumbered`.
+// Checks that the imported store has, in order, each version of the key that
+// the original store had to keep. Adds the new revision of each to
+// `renumbered`.
 void CheckImportedKey(CopySite* copy, const std::string& name,
                       std::map<Revision, Revision>* renumbered) {
   const Scene scene = copy->scene();
@@ -48,7 +50,8 @@ void CheckImportedKey(CopySite* copy, const std::string& name,
                       next == history.end() ? "none" : Text(VersionOf(*next)));
     }
   }
-  // The copy may have deleted a temporary key since.
+  // The imported store may have deleted the key since, if it had a lease or a
+  // deadline.
   if (next != history.end() && next->is_delete &&
       key.At(scene.truth->revision()) != nullptr &&
       key.versions.back().temporary()) {
@@ -68,7 +71,8 @@ void CheckImportedState(CopySite* copy, const std::string& folder,
   std::map<std::string, std::string> got, right;
   for (const KeyValue& kv : it) got.emplace(kv.key, kv.value);
   if (!it.status().ok()) {
-    // Beyond 64 gaps, an import joins neighboring ones.
+    // If more than 64 key ranges have an unknown history, an import merges
+    // neighboring ones. Any key's lost history may then explain the refusal.
     const Selection cause = {.key =
                                  scene.truth->keys().size() > 64 ? "" : folder};
     return Reader(scene).CheckRefusal(it.status(), cause, original);
@@ -155,8 +159,8 @@ void EndWithRestore(Run* run, const Truth& truth, Env* env,
   }
   CopySite copy(run, truth, env, directory);
   if (keeps_revision) return copy.CheckAll(std::nullopt);
-  // The restore has compacted at a revision far ahead, and so the keys without
-  // a rule can be read only in the present.
+  // The restore has skipped far ahead in revisions, and compacted there. So for
+  // keys without a rule, only the current value can be read.
   copy.truth().Add({.revision = truth.revision() + 1}, run->Now());
   copy.truth().Compact(truth.revision() + 1);
   CheckPresent(copy.scene(), {});

@@ -10,11 +10,12 @@
 #include "strata/repair.h"
 #include "tests/whole/follower.h"
 
-// A run ends by making another store from its own, and comparing that with the
-// same truth. Each function works on a copy of the truth.
+// The endings of a test run. Each makes a new store from the tested one, by a
+// restore, an import or a repair, and checks it against the Truth, which is the
+// test's model of the store. Each function works on a copy of that model.
 namespace strata::whole {
 
-// Draws one of the three endings.
+// Chooses at random whether the run ends with a restore, an import or a repair.
 Topic DrawEnding(Run* run);
 
 // Restores `source`, which is a backup file or an archive's URL.
@@ -30,7 +31,8 @@ void EndWithImport(Run* run, const Truth& truth, Env* env,
 void EndWithRepairs(Run* run, const Truth& truth, const FakeEnv& disk,
                     const std::string& directory, bool has_crashed);
 
-// A store that an ending has made. No fault strikes it.
+// A store that a restore, an import or a repair has made at the end of a run.
+// No faults are injected into it.
 class CopySite final : public Site {
  public:
   CopySite(Run* run, const Truth& truth, Env* env, std::string directory);
@@ -39,8 +41,9 @@ class CopySite final : public Site {
   Truth& truth() { return truth_; }
   Scene scene() { return {.run = run_, .site = this, .truth = &truth_}; }
 
-  // Reads all that is stored, up to `last` if the later revisions are not the
-  // truth's. Reads it again after a compaction, and then checks the file.
+  // Reads all that is stored, and compares it with the model. If `last` is set,
+  // it skips later revisions, which the model does not have. It reads
+  // everything again after a compaction, and then checks the database file.
   void CheckAll(std::optional<Revision> last);
   // Closes the store, and runs `stratautl db check` on it.
   void CheckFile();
@@ -53,8 +56,8 @@ class CopySite final : public Site {
   std::unique_ptr<Db> db_;
 };
 
-// Compares the current keys of a copy with the truth's last revision. Only the
-// report, or an expiry, may explain a difference.
+// Compares the current keys of a copied store with the model's last revision.
+// Only a loss in the repair's `report`, or an expiry, may explain a difference.
 void CheckPresent(const Scene& scene, const RepairReport& report);
 
 // Runs stratautl on the files of `env`, and returns its output. It must

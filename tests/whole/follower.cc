@@ -38,7 +38,8 @@ std::string Describe(const Commit& commit) {
   return text;
 }
 
-// Whoever has made a change, it must continue the life of its key.
+// Checks that a change continues from its key's previous version in the model,
+// whoever has made the change.
 void CheckContinuity(const Scene& scene, const Version& change) {
   const Version* const before = scene.truth->Current(change.key);
   const bool continues =
@@ -65,7 +66,8 @@ bool IsOfLock(const Commit& commit) {
   return std::ranges::all_of(commit.changes, IsLockKey, &Version::key);
 }
 
-// Returns whether the store's clock was right.
+// Checks the author, the user and the time that the store has recorded for a
+// commit. Returns whether the store's clock was right.
 bool CheckStamp(const Scene& scene, const Intent& intent,
                 const Commit& commit) {
   const Timestamp now = scene.run->Now();
@@ -100,7 +102,8 @@ std::vector<Revision> FollowCommits(const Scene& scene, const Intent& intent,
         (intent.explains != nullptr && intent.revision == Revision() &&
          (explained.empty() || intent.in_parts));
     if (may_be_intended && intent.explains(commit)) {
-      // Without a response, a delete of a key that is due may be its expiry.
+      // If the request got no response, the delete of a key that is due may be
+      // its expiry instead, so the author and time are not checked.
       if (is_acknowledged || !is_own) {
         commit.on_time = CheckStamp(scene, intent, commit);
       }

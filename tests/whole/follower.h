@@ -15,10 +15,11 @@ namespace strata::whole {
 // A member's clock counts as right within this much.
 inline constexpr Duration kClockSlack = std::chrono::milliseconds(300);
 
-// What the parts of the workload work on. None is owned.
+// The test run, the store under test and the model of that store, which all
+// parts of the workload share. It owns none of them.
 struct Scene {
-  // Repeats a call that has no effect, or the same one each time, until no
-  // fault explains its error.
+  // Repeats a call for as long as an injected fault explains its error. The
+  // call must be safe to repeat.
   template <typename Call>
   auto Retry(const Call& call) const {
     while (true) {
@@ -26,7 +27,7 @@ struct Scene {
       if (result.ok() || !Excuses(StatusOf(result))) return result;
     }
   }
-  // The same for a call that must succeed.
+  // Like Retry, but fails the test run if the call does not succeed.
   template <typename Call>
   auto Must(const std::string& what, const Call& call) const {
     auto result = Retry(call);
@@ -50,14 +51,15 @@ struct Scene {
   Truth* truth = nullptr;
 };
 
-// A purge may write this key. The truth ignores it.
+// Whether `key` is the internal key that a purge may write. The test's model of
+// the store ignores that key.
 bool IsPurgeMarker(std::string_view key);
 Version VersionOf(const WatchedChange& change);
 
 // A write that the workload has requested.
 struct Intent {
-  // Whether the request would make this commit. The truth is still at the
-  // revision before it.
+  // Returns whether the request could have produced this commit. When it is
+  // called, the model (Truth) is still at the revision before the commit.
   std::function<bool(const Commit&)> explains = nullptr;
   std::string by = {};
   std::string user = {};
@@ -66,13 +68,15 @@ struct Intent {
   bool in_parts = false;   // it may take several revisions
 };
 
-// Reads the store's new revisions into the truth. The truth cannot predict them
-// all, because keys expire by themselves, and a failed write may have been
-// applied. So each revision must instead have an explanation: the intent, an
-// expiry that is due, or a lock. Returns the revisions of the intent.
+// Reads the store's new revisions into the Truth, which is the test's model of
+// the store. The model cannot predict them all, because keys expire by
+// themselves, and a failed write may have been applied. So each revision must
+// instead have an explanation: the requested write (`intent`), an expiry that
+// is due, or a lock. Returns the revisions that `intent` explains.
 std::vector<Revision> Follow(const Scene& scene, const Intent& intent = {});
 
-// The same after a purge, which may have removed an expiry before we saw it.
+// Like Follow, but after a purge, which may have erased the delete of an
+// expired key before the test has read it.
 void FollowPurge(const Scene& scene, const std::vector<Selection>& purged);
 
 }  // namespace strata::whole

@@ -64,7 +64,8 @@ void PostgresSite::RestartInstance() {
   if (loses_directory) run_.Trace("fault: empty ", victim->name());
   const auto while_down = [this, victim, loses_directory] {
     if (loses_directory) victim->RemoveDirectory();
-    // A session may still commit a statement after its instance has exited.
+    // PostgreSQL may still commit a statement after the Strata instance that
+    // sent it has exited, so wait until its sessions have ended.
     return Eventually([&] { return !HasSessions(*victim); })
                ? Status::Ok()
                : InternalError("the sessions outlive their instance");
@@ -87,8 +88,8 @@ void PostgresSite::RestartDatabase() {
 }
 
 void PostgresSite::End() {
-  // An instance sends the state that it has. The linearizable read of Follow
-  // brings that up to date.
+  // A backup has the state of the instance that serves it. Follow makes a
+  // linearizable read, which brings that instance up to date first.
   Serve({run_.AnyOf({&a_, &b_})});
   Follow(scene());
   const std::string backup = folder_ + "/backup";

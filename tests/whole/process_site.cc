@@ -79,7 +79,8 @@ ServerFlags ProcessSite::DrawArchivingFlags() {
   return flags;
 }
 
-// The timeouts are far longer than any fault. See Settle for why that matters.
+// The client's timeouts are far longer than any fault, so that a failed write
+// has never merely timed out. Settle relies on that.
 std::unique_ptr<Client> ProcessSite::Connect(
     const std::vector<Stratad*>& servers, const std::string& user) const {
   ClientOptions options = {.endpoints = {},
@@ -113,8 +114,8 @@ bool ProcessSite::FilesHave(std::string_view bytes) {
 
 // --- Time and faults ---
 
-// A few pauses stay long, because a read at a time needs two revisions that are
-// 2.5 s apart.
+// Shortens the workload's pauses, which take real time here. A few stay long,
+// because testing a read by timestamp needs two revisions that are 2.5 s apart.
 void ProcessSite::Pause(Duration duration) {
   constexpr int kLongPausesMax = 4;
   if (duration > seconds(5) && long_pauses_ < kLongPausesMax) {
@@ -179,10 +180,11 @@ bool ProcessSite::Excuses(const Status& error) {
   return true;
 }
 
-// No client's timeout is excused, so the failed write's server has either
-// exited or replied. If it has exited, the write is in the log or nowhere once
-// the fault is over. If it has replied, it never applies the write after a
-// later one of its own, so we send one to each server.
+// Waits until no failed write can still take effect. A client's timeout would
+// fail the test, so the server of such a write has either exited or replied. If
+// it has exited, the write is in the log or nowhere once the fault is over. If
+// it has replied, it never applies the write after a later write that it has
+// received, so this sends one to each server.
 void ProcessSite::Settle() {
   AwaitFault();
   for (Stratad* const server : serving_) {

@@ -14,12 +14,13 @@
 #include "tests/whole/follower.h"
 #include "tests/whole/stratad.h"
 
-// The sites on real processes and the real clock. A seed decides the calls and
-// the faults, but not their timing, so a violation may need several attempts to
-// recur.
+// The test setups (sites) that use real processes and the real clock. A seed
+// decides the calls and the faults, but not their timing, so a violation may
+// need several attempts to recur.
 namespace strata::whole {
 
-// What processes_test.py provides. The runs use it one after another.
+// The programs and resources that processes_test.py provides. The test runs use
+// them one after another.
 struct Machine {
   std::string stratad = {};  // the program's path
   std::string scratch = {};  // a directory
@@ -33,13 +34,14 @@ void RunWithStandby(Run* run, const Machine& machine);
 // Two instances on one PostgreSQL.
 void RunOnPostgres(Run* run, const Machine& machine);
 
-// What these sites share: up to two servers, their clients, and a thread that
-// injects one fault at a time while the workload continues. The servers belong
-// to that thread until AwaitFault returns.
+// The base of the test setups with real processes. It has up to two servers,
+// their clients, and a thread that injects one fault at a time while the
+// workload continues. The servers belong to that thread until AwaitFault
+// returns.
 class ProcessSite : public Site {
  public:
-  // Runs the workload and the ending. It then removes the run's files, which
-  // thus stay only after a violation.
+  // Runs the workload, and then checks a copy of the store. It removes the
+  // run's files at the end, so they remain only if the run has failed.
   void Work();
 
   Db* db() override { return root_.get(); }
@@ -72,14 +74,16 @@ class ProcessSite : public Site {
 
   // The flags for one start of a server, with small thresholds.
   ServerFlags DrawFlags();
-  // The same for a server with a log of its own, which archives.
+  // Like DrawFlags, for a server that has its own write-ahead log, and archives
+  // it.
   ServerFlags DrawArchivingFlags();
   // Returns a fault that stops the server, usually with SIGKILL, calls
   // `while_down`, and starts it with `flags`.
   Fault DrawRestart(Stratad* server, ServerFlags flags,
                     Fault while_down = nullptr);
-  // The fault begins within the next few calls. When it returns, the servers
-  // must be ready, and no request to a stopped process may still be in flight.
+  // Runs `fault` on the fault thread, so that it begins within the workload's
+  // next few calls. When `fault` returns, the servers must be ready, and no
+  // request to a stopped process may still be in flight.
   void Inject(Fault fault, Outage outage);
   void AwaitFault();
 

@@ -10,7 +10,8 @@
 namespace strata::whole {
 namespace {
 
-// The variable has one line for each field of a Machine.
+// Reads `machine` from the environment variable STRATA_WHOLE_MACHINE, which has
+// one line for each field.
 bool ReadMachine(Machine* machine) {
   // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread exists yet.
   const char* const text = std::getenv("STRATA_WHOLE_MACHINE");
@@ -28,7 +29,8 @@ int RunOnProcesses(int argc, char** argv) {
                  "to `bazel run //tests/whole:processes_test --`.\n";
     return 2;
   }
-  // A server's retention by revisions runs too rarely for these short runs.
+  // These features omit retention, because a server compacts by revision count
+  // too rarely for these short runs.
   const Topics shared = TopicsOf(
       {Topic::kTransaction, Topic::kTtl, Topic::kLease, Topic::kLock,
        Topic::kAuthor, Topic::kUser, Topic::kLimit, Topic::kCompaction,

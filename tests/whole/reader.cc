@@ -77,8 +77,8 @@ Revision Reader::AnyRevision(const Selection& selection) {
   return std::clamp(chosen, Revision(1), last());
 }
 
-// A store tolerates times that are out of order by a second, so the moment is
-// further than that from both of its revisions.
+// Returns a random time between two revisions. A store tolerates times that are
+// out of order by a second, so the result is further than that from both.
 std::optional<Moment> Reader::AnyMoment() {
   constexpr Duration kApart = milliseconds(2500);
   if (!truth_.clock_errors_are_evident()) return std::nullopt;
@@ -123,8 +123,10 @@ void Reader::CheckRefusal(const Status& error, const Selection& selection,
   CheckRefusal(error, selection, NeededFor(moment.revision, /*by_time=*/true));
 }
 
-// The floor's own state can be read by its revision, but by time only from when
-// the floor was raised: a rule of a minute answers for the last minute.
+// The state at a key's floor, its oldest required revision, can be read by that
+// revision. By time it can be read only from when the floor was raised: a rule
+// of a minute covers only the last minute. So a read by time needs one more
+// revision.
 Revision Reader::NeededFor(Revision revision, bool by_time) {
   return std::max(revision - (by_time ? 1 : 0), Revision(1));
 }
@@ -184,7 +186,8 @@ void Reader::CheckState(const Listing& got, const Selection& selection,
   }
 }
 
-// The store may be ahead of the truth, so the truth follows before it compares.
+// The store may have revisions that the model lacks, so this reads those into
+// the model before it compares the current keys.
 void Reader::ReadPresent() {
   // No call may meet a key more than a second after its deadline.
   constexpr Duration kLate = milliseconds(1500);
@@ -280,7 +283,8 @@ void Reader::Get(const std::string& key, Revision revision) {
   CheckDeadline(got);
 }
 
-// Range is etcd's call, and does not read kept history.
+// Range is part of etcd's API, so it cannot read compacted revisions, even
+// where a rule keeps their history.
 void Reader::Range(const Selection& selection, Revision revision) {
   run_.Trace("range ", selection, " at ", revision);
   const std::string begin = std::max(selection.key, std::string(1, '\0'));
@@ -318,7 +322,8 @@ void Reader::View(const Selection& selection, Revision revision) {
     return;
   }
   CheckRefusal(got.status(), selection, revision);
-  // A member whose disk was full may have gaps that the others lack.
+  // A member whose disk was full may have lost history that the others still
+  // have. Gaps may be served by another member, and then list nothing.
   if (truth_.may_have_losses()) return;
   const auto gaps = scene_.Must("Gaps", [&](Db* db) {
     return db->Gaps({.begin = selection.key, .end = end, .revision = revision});
@@ -348,7 +353,8 @@ void Reader::ViewAtTime(const Selection& selection) {
     return ListView(view, selection, /*reverse=*/false);
   });
   if (!got.ok()) return CheckRefusal(got.status(), selection, *moment);
-  // Such a view lacks the keys that were due, but not yet deleted.
+  // A view at a time omits the keys whose deadline had passed by then, even if
+  // the store had not deleted them yet.
   for (const auto& [name, key] : truth_.keys()) {
     const Version* const then = key.At(moment->revision);
     if (then != nullptr && then->deadline && *then->deadline <= moment->time &&
@@ -407,7 +413,8 @@ void Reader::ListRules() {
     if (right == truth_.rules().end() || right->second.age != kept.rule.age) {
       run_.Fail("the store has a wrong rule for '", kept.rule.prefix, "'");
     }
-    // A revision after the truth's last is that of a repair or a restore.
+    // A revision after the model's last one was created by a repair or a
+    // restore.
     if (std::min(kept.oldest_revision, last()) >
         truth_.Floor({kept.rule.prefix})) {
       run_.Fail("the rule for '", kept.rule.prefix, "' begins at revision ",

@@ -21,9 +21,10 @@ struct Listing {
   std::vector<HistoryGap> gaps = {};
 };
 
-// Reads a store, and compares the results with the truth. A read of the past
-// must be right, or be refused because a selected key's floor is later. Without
-// that second demand, a store that refuses every read would pass.
+// Reads a store, and compares the results with the Truth, the test's model of
+// the store. A read of the past must return the right result. It may be refused
+// only below the floor of a selected key, which is the oldest revision that the
+// store must still know. Otherwise a store that refuses every read would pass.
 class Reader {
  public:
   // Reads no revision after `last`, if that is set.
@@ -41,17 +42,20 @@ class Reader {
   // A key that the truth knows.
   Selection AnyKey();
   Selection AnySelection();
-  // Prefers the recent revisions, and those around the selection's floor.
+  // Returns a random revision. It prefers recent ones, and those near the
+  // oldest revision at which the selected keys must still be readable.
   Revision AnyRevision(const Selection& selection);
   std::optional<Moment> AnyMoment();
 
-  // Fails the run unless the selection's floor explains the error.
+  // Fails the run unless the store was allowed to forget the state of a
+  // selected key at `revision`, and so to refuse the read with `error`.
   void CheckRefusal(const Status& error, const Selection& selection,
                     Revision revision);
-  // The same for a read at a time.
+  // The same check for a read that names a time instead of a revision.
   void CheckRefusal(const Status& error, const Selection& selection,
                     const Moment& moment);
-  // A read at `revision` must succeed if no key's floor is above this.
+  // A read at `revision` must succeed if the store has to know all selected
+  // keys from the returned revision on.
   static Revision NeededFor(Revision revision, bool by_time);
 
  private:
@@ -69,7 +73,9 @@ class Reader {
   void CheckVersion(const Version* got, const std::string& key,
                     Revision revision);
   void CheckDeadline(const Version& got);
-  // Returns whether the key is in a gap, which its floor must then explain.
+  // Returns whether `key` is in one of `gaps`, where the store reports its
+  // history as unknown. The model must then allow the store to have forgotten
+  // it.
   bool IsInGap(const std::string& key, const std::vector<HistoryGap>& gaps,
                Revision revision);
 

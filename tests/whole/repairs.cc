@@ -1,4 +1,5 @@
-// The ending that damages a store, and repairs it.
+// Ends a test run by damaging copies of the store, repairing them, and checking
+// the results.
 
 #include <algorithm>
 #include <map>
@@ -18,9 +19,10 @@ namespace btree = engine::btree;
 
 struct Harm {
   std::string what = {};
-  // It is within one block of kept versions, or outside kept history and the
-  // rows that describe the newest state. The repair then has no reason to give
-  // up the past of the other keys.
+  // The damage is within one block of kept versions, or outside both kept
+  // history and the rows that describe the newest state. The list of kept
+  // changes (the journal) is then intact, so the repair must preserve the past
+  // of other keys.
   bool spares_journal = false;
   bool is_of_log = false;
 };
@@ -55,7 +57,8 @@ std::map<std::string, std::vector<StoredRow>> MapRows(
   return tables;
 }
 
-// A table is chosen first, so that the small ones are hit too.
+// Flips a bit in a random row. It chooses the table first, so that small tables
+// are hit too.
 Harm FlipBitOfRow(Run* run, FakeEnv* disk, const std::string& path,
                   const std::map<std::string, std::vector<StoredRow>>& tables) {
   Random& random = run->random();
@@ -122,13 +125,15 @@ bool Lists(const std::vector<RepairReport::Key>& keys, std::string_view key) {
   return std::ranges::count(keys, key, &RepairReport::Key::key) > 0;
 }
 
-// The version of the truth that a copy's record is, or null.
+// Returns the version in the model that the repaired store's record `got`
+// corresponds to, or null.
 const Version* Original(const Truth::Key& key, const Version& got) {
   const Version* const same_revision = key.At(got.revision);
   if (same_revision != nullptr && same_revision->HasRecordOf(got)) {
     return same_revision;
   }
-  // A replay after a loss gives the same writes other revisions.
+  // If the repair has lost writes, its replay of the log gives the later writes
+  // other revisions. So also search by value.
   const auto found = std::ranges::find_if(
       key.versions.rbegin(), key.versions.rend(), [&](const Version& version) {
         return !version.deleted && version.value == got.value;
@@ -144,8 +149,9 @@ void CheckCurrentVersion(const Scene& scene, const RepairReport& report,
       (original == nullptr || original != key.At(scene.truth->revision()))) {
     scene.run->Fail("the copy has ", got, ", which is not current");
   }
-  // The truth no longer has a purged key, but an old page may. And without its
-  // leases, a replay may accept a write that the store had refused.
+  // Two kinds of record may have no original. The model no longer has a purged
+  // key, but an old page of the file may. And if the leases were lost, the
+  // repair's replay may accept a write that the store had refused.
   if (original == nullptr || got.revision > scene.truth->revision()) return;
   // A key may lose its deadline if the report says so. It may never get
   // another, because it would then be deleted at a time that its writer has not
@@ -161,7 +167,8 @@ void CheckCurrentVersion(const Scene& scene, const RepairReport& report,
   }
 }
 
-// Allows the copy to forget what the report names, and nothing else.
+// Updates the model, so that the repaired store may lack what the repair's
+// report lists as lost, and nothing else.
 void AllowLosses(const RepairReport& report, const Harm& harm, Truth* truth) {
   const auto is_incomplete = [&](engine::Table table) {
     return std::ranges::count(report.incomplete_tables,
@@ -178,10 +185,12 @@ void AllowLosses(const RepairReport& report, const Harm& harm, Truth* truth) {
     truth->RaiseFloor(
         name, next == versions.end() ? truth->revision() + 1 : next->revision);
   }
-  // To etcd's calls, a repair with losses may be a compaction of all history.
-  // The gap of a lost key then extends that of its rule.
+  // After a repair with losses, etcd's calls may find all history compacted.
+  // The span in which a lost key is unknown then extends the span that its rule
+  // has not kept.
   if (!keys.empty()) truth->CompactForEtcd(truth->revision() + 1);
-  // Beyond 64 keys, a store joins the gaps of neighbors.
+  // If more than 64 keys have lost versions, a store merges their unknown
+  // ranges, so the keys between them may become unknown too.
   if (keys.size() > 64 || (is_incomplete(engine::Table::kKept) &&
                            (!harm.spares_journal || keys.empty()))) {
     truth->LoseKeptHistory();

@@ -26,7 +26,8 @@ Duration Run::Between(Duration low, Duration high) {
   return low + Duration(random_.Below((high - low).count() + 1));
 }
 
-// The workload's values have from ten bytes to several kilobytes.
+// The limits are spread over the sizes of the workload's values, which range
+// from ten bytes to several kilobytes.
 std::optional<uint16_t> Run::DrawIndexValueBytes() {
   constexpr std::array<uint16_t, 4> kLimits = {0, 40, 700, UINT16_MAX};
   if (settings_random_.OneIn(3)) return std::nullopt;

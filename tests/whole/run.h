@@ -21,12 +21,14 @@ std::string Text(const Parts&... parts) {
   return text.str();
 }
 
-// What all parts of one run share: the random numbers, the topics that the seed
-// has drawn, the true time, and the trace. A run has a process to itself.
+// What all parts of one test run share: the random numbers, the features and
+// faults (topics) that the seed has chosen, the true time, and the trace. A run
+// has a process to itself.
 class Run {
  public:
-  // Draws a subset of `possible`. A fault that one feature hides then shows in
-  // a run without that feature ("Swarm Testing", Groce and others, 2012).
+  // Chooses a random subset of the features and faults in `possible`. A bug
+  // that one feature hides then shows in a run without that feature ("Swarm
+  // Testing", Groce and others, 2012).
   Run(uint64_t seed, const Topics& possible, bool prints_trace);
 
   uint64_t seed() const { return seed_; }
@@ -37,7 +39,8 @@ class Run {
   }
   // The duration is in [low, high].
   Duration Between(Duration low, Duration high);
-  // For each start of a store, so that its index has files of several limits.
+  // Returns a random DbOptions::index_value_bytes. Call it for each start of a
+  // store, so that its index has files that were written with different limits.
   std::optional<uint16_t> DrawIndexValueBytes();
 
   bool Has(Topic topic) const { return drawn_[static_cast<size_t>(topic)]; }
@@ -65,7 +68,9 @@ class Run {
   const uint64_t seed_;
   const bool prints_trace_;
   Random random_;
-  Random settings_random_;  // so that a new setting changes no other draw
+  // Settings have their own generator, so that adding one does not change the
+  // other random choices of a seed.
+  Random settings_random_;
   Topics drawn_;
   Reach reach_;
   Duration clock_error_{};

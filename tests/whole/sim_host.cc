@@ -41,7 +41,9 @@ struct HostThread {
   Loop::TimerId timeout = 0;
   bool timed_out = false;
   bool ended = false;
-  int in_once = 0;  // the depth of pthread_once, whose own lock is not ours
+  // The nesting depth of pthread_once. The simulator does not control that
+  // function's lock, so the thread must not be preempted inside it.
+  int in_once = 0;
 };
 
 // Null on the thread that runs the world.
@@ -72,7 +74,7 @@ class Host {
     MakeReady(thread);
     return thread;
   }
-  // The newest comes first, because the C library reuses IDs.
+  // Searches from the newest thread, because the C library reuses thread IDs.
   HostThread* Find(pthread_t id) {
     const auto found = std::find_if(
         threads_.rbegin(), threads_.rend(),
@@ -111,7 +113,8 @@ class Host {
     return woken;
   }
 
-  // Most pauses are short. A few are as long as those of a busy machine.
+  // Sometimes pauses the current thread, to let others run. Most pauses are
+  // short, and a few are as long as those on a busy machine.
   void MayPreempt() {
     if (preempt_one_in_ == 0 || current_thread->in_once > 0 ||
         !random_.OneIn(preempt_one_in_)) {
@@ -151,11 +154,13 @@ class Host {
   std::vector<HostThread*> waiting_;  // the longest waiting first
 };
 
-// The C library's functions have no place for an argument. It is never
-// destroyed, because threads may be left waiting when the process exits.
+// The host is global because the replacements of the C library's functions
+// cannot take an extra argument. It is never destroyed, because threads may be
+// left waiting when the process exits.
 Host* host = nullptr;
 
-// The function of the C library, or of a sanitizer, that ours hides.
+// Returns the original function of the C library, or of a sanitizer, that this
+// file's function of the same name replaces.
 template <typename Function>
 Function* Hidden(const char* name) {
   return reinterpret_cast<Function*>(dlsym(RTLD_NEXT, name));
@@ -189,8 +194,9 @@ Duration TimeUntil(clockid_t clock, const timespec& time) {
   return std::max(ToDuration(time) - host->Read(clock), Duration());
 }
 
-// A lock is free again when its holder has had some turns. Polling spares us a
-// version of each function that unlocks.
+// Acquires a lock by polling, and lets the other threads, including its holder,
+// run between the attempts. That way, the functions that unlock need no
+// replacements.
 template <typename Lock>
 int Acquire(int (*try_lock)(Lock*), Lock* lock) {
   if (current_thread != nullptr) host->MayPreempt();

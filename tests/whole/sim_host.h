@@ -22,8 +22,9 @@ namespace strata::whole {
 
 struct SimHostOptions {
   uint64_t seed = 1;
-  // One in this many attempts to lock a mutex ends the thread's turn; 0: none.
-  // The world's own functions must then not use the mutexes of those threads.
+  // One in this many attempts to lock a mutex makes the thread yield to others;
+  // 0 means never. If this is set, functions that the simulator runs on its own
+  // thread must not use the mutexes of the simulated threads.
   uint64_t preempt_one_in = 0;
 };
 

@@ -13,15 +13,16 @@
 
 namespace strata::whole {
 
-// The second user of a site with users may read and write only this folder.
+// In a test setup with authentication, this second user may read and write only
+// the keys in kGuestFolder.
 inline constexpr std::string_view kGuestName = "ann";
 inline constexpr std::string_view kGuestFolder = "a/";
 // A site with limits may bound the number of keys in this folder.
 inline constexpr std::string_view kLimitedFolder = "c/";
 
-// Where the workload runs: a store, and the faults that strike it. A site tells
-// the Truth about the faults that allow the store to forget. Used by one
-// thread.
+// A test setup in which the workload runs: a store, and the faults that are
+// injected into it. A site tells the Truth, the test's model of the store,
+// about the faults that allow the store to lose history. Used by one thread.
 class Site {
  public:
   struct Limits {
@@ -31,7 +32,8 @@ class Site {
 
   virtual ~Site() = default;
 
-  // It is valid until the next call of Disturb, Excuses or Settle.
+  // The result is valid until the next call of Disturb, Excuses or Settle, each
+  // of which may reopen the store.
   virtual Db* db() = 0;
   // The user whom db() logs in as; empty if the store has no users.
   virtual std::string user() const { return ""; }
@@ -52,10 +54,12 @@ class Site {
   // bounded time it must excuse nothing, or a store that never answers would
   // pass.
   virtual bool Excuses(const Status& /*error*/) { return false; }
-  // Returns once no write whose error was excused can still take effect.
+  // Returns once no write that has failed because of an injected fault can
+  // still take effect.
   virtual void Settle() {}
 
-  // `on_close` must destroy all that borrows db().
+  // Sets the function that is called before the store is closed. It must
+  // destroy every object that uses db().
   void SetOnClose(std::function<void()> on_close) {
     on_close_ = std::move(on_close);
   }

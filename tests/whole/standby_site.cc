@@ -68,8 +68,8 @@ void StandbySite::Begin() {
   StartStandby();
 }
 
-// A standby stays on the timeline that it finds first, so the primary must have
-// begun its own.
+// A standby follows the first timeline (line of history) that it finds in the
+// archive. So wait until the primary has begun writing its own.
 void StandbySite::StartStandby() {
   Check(primary_->AwaitMetric("strata_archive_revision",
                               static_cast<double>(truth_.revision().value())));
@@ -95,8 +95,8 @@ void StandbySite::Disturb() {
   StartStandby();
 }
 
-// Kills the primary once the standby has all that the truth knows. A purge or a
-// rule is no revision, so we compare the positions in the log.
+// Kills the primary once the standby has caught up with it. A purge or a change
+// of rules creates no revision, so this compares their positions in the log.
 void StandbySite::LosePrimary() {
   constexpr char kAppliedIndex[] = "etcd_server_proposals_applied_total";
   AwaitFault();
@@ -141,8 +141,8 @@ void StandbySite::Promote(Revisions revisions) {
   Check(standby_->AwaitReady());
 }
 
-// The truth cannot follow a billion empty revisions, so only the last promotion
-// skips them.
+// By default, a promotion skips a billion revisions. The test's model cannot
+// follow that, so only the last promotion of a run does it.
 void StandbySite::End() {
   LosePrimary();
   EndWithRestore(&run_, truth_, Env::Posix(), archive_url(),

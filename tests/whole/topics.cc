@@ -20,7 +20,8 @@ constexpr std::array<std::string_view, kTopics> kTopicNames = {
     "downtime",    "repair",      "restore",
     "import"};
 
-// A run has one ending, so no two endings can meet.
+// Returns the pairs of topics that can occur in one run. A run ends with only
+// one of a restore, an import and a repair, so no pair has two of those.
 std::vector<std::pair<size_t, size_t>> PairsOf(const Topics& possible) {
   std::vector<std::pair<size_t, size_t>> pairs;
   for (size_t a = 0; a < static_cast<size_t>(Topic::kRepair); ++a) {

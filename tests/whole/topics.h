@@ -10,7 +10,8 @@
 
 namespace strata::whole {
 
-// The features, faults and endings that a seed can draw.
+// The features, faults and final checks (restore, import or repair) from which
+// each seed chooses a subset.
 enum class Topic : uint8_t {
   kTransaction,
   kTtl,
@@ -55,9 +56,10 @@ using Topics = std::bitset<kTopics>;
 std::string_view TopicName(Topic topic);
 Topics TopicsOf(std::initializer_list<Topic> topics);
 
-// Records which pairs of topics have met. Two topics meet if they take effect
-// within kWindow steps of each other. A pair that many seeds never reach is a
-// hole in the workload. It is a plain value, so that a process can send it.
+// Measures coverage: records which pairs of topics (features and faults) have
+// met. Two topics meet if they take effect within kWindow steps of each other.
+// A pair that many seeds never reach shows what the workload fails to test. The
+// class is a plain value, so that one process can send it to another.
 class Reach {
  public:
   static constexpr uint64_t kWindow = 20;
@@ -65,7 +67,8 @@ class Reach {
   void NextStep() { ++step_; }
   // The topic has taken effect in this step, or is still in force.
   void Note(Topic topic);
-  // An ending works on all that is stored, so it meets every earlier topic.
+  // Notes the restore, import or repair that ends the run. It works on all that
+  // is stored, so it counts as meeting every earlier topic.
   void NoteEnding(Topic topic);
   void Add(const Reach& other);
 

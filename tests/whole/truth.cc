@@ -74,7 +74,8 @@ const Version* Truth::At(std::string_view key, Revision revision) const {
   return found == keys_.end() ? nullptr : found->second.At(revision);
 }
 
-// A new key has the past of the unwritten keys of its folder.
+// A new key inherits its floor, the oldest revision that must be readable, from
+// the entry that stands for the unwritten keys of its folder.
 Truth::Key& Truth::Find(const std::string& key) {
   const Revision floor = Floor({key, /*is_prefix=*/false});
   return keys_.try_emplace(key, Key{.floor = floor}).first->second;
@@ -190,7 +191,8 @@ void Truth::LoseRules() {
   rules_.clear();
 }
 
-// The lost times may have been the only evidence that a later one was wrong.
+// Notes that a repair has lost the times of some revisions. Those may have been
+// the only evidence that a later time was wrong.
 void Truth::LoseStamps() {
   may_lack_stamps_ = true;
   for (auto& [revision, commit] : commits_) {
@@ -217,8 +219,9 @@ Revision Truth::LastOlderThan(Duration age, Timestamp now) const {
   const Timestamp limit = LatestClock(now) - age + kClockTolerance + unnoticed_;
   Revision aged(1);
   for (const auto& [revision, commit] : commits_) {
-    // A purge takes the time of a revision with its last change. That revision
-    // then has the state of the one before it, and may age with it.
+    // When a purge removes the last change of a revision, it also removes that
+    // revision's time. The revision then has the same state as the one before
+    // it, and may be discarded together with that one.
     const auto is_purged = [this](const Version& change) {
       return !std::ranges::any_of(
           keys_.at(change.key).versions, [&](const Version& version) {
@@ -233,7 +236,8 @@ Revision Truth::LastOlderThan(Duration age, Timestamp now) const {
   return aged;
 }
 
-// The store compresses, so this bound is far above what it really needs.
+// Returns whether the rule's kept history may exceed its size limit. It counts
+// uncompressed bytes, and so far overestimates what the store needs.
 bool Truth::MayExceedBudget(const KeepRule& rule) const {
   uint64_t bytes = 0;
   for (const auto& [key, written] : written_bytes_) {
@@ -244,7 +248,8 @@ bool Truth::MayExceedBudget(const KeepRule& rule) const {
 
 void Truth::Age(Timestamp now) {
   if (retention_.keep_revisions > 0) {
-    // Each key that is due may have taken a revision that we have not seen yet.
+    // Each key that is due to expire may have been deleted in a revision that
+    // the model has not read yet.
     const auto unseen = std::ranges::count_if(keys_, [&](const auto& key) {
       const Version* const current = key.second.At(revision_);
       return current != nullptr && MayExpire(*current, now);

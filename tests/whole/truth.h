@@ -21,7 +21,8 @@ namespace strata::whole {
 // The workload's keys are in these folders.
 inline constexpr std::array<std::string_view, 5> kFolders = {"a/", "a/b/", "c/",
                                                              "d/", "e/"};
-// Sessions write the keys of this lock at times of their own.
+// The test's lock. Sessions write its keys in the background, at times that the
+// workload does not control.
 inline constexpr std::string_view kLockName = "d/lock";
 inline bool IsLockKey(std::string_view key) {
   return key.starts_with(kLockName);
@@ -30,7 +31,7 @@ inline bool IsLockKey(std::string_view key) {
 // One put or delete of a key.
 struct Version {
   static Version Of(const KeyValue& kv);
-  // Whether the two agree in all that a KeyValue has.
+  // Whether the two versions agree in all fields that a KeyValue has.
   bool HasRecordOf(const Version& other) const;
   // A lease or a deadline may end it without a write.
   bool temporary() const { return lease != LeaseId() || deadline.has_value(); }
@@ -57,7 +58,8 @@ struct Commit {
   std::string user = {};
   // The store's clock was right, so `time` is the true time.
   bool on_time = false;
-  // The time from which the replaced versions age. See Truth::Add.
+  // The time from which a rule counts the age of the versions that this commit
+  // has replaced. See Truth::Add.
   Timestamp aging_time = {};
 };
 
@@ -74,8 +76,9 @@ struct Selection {
 };
 std::ostream& operator<<(std::ostream& out, const Selection& selection);
 
-// All that has ever been written to a store, and how much of it the store must
-// still know. It forgets nothing, and shares no code with the store. A value.
+// The test's model of a store: all that has ever been written to the store, and
+// how much of it the store must still know. The model forgets nothing, shares
+// no code with the store, and can be copied.
 //
 // Each key has a floor: the store must be able to read the key at every
 // revision from there on. It may refuse an earlier one. Only an event that the
@@ -91,7 +94,7 @@ class Truth {
   struct Key {
     // The change that decides the key's state at `revision`, or null.
     const Version* LastChange(Revision revision) const;
-    // The same, but null after a delete.
+    // Like LastChange, but returns null if that change is a delete.
     const Version* At(Revision revision) const;
 
     std::vector<Version> versions = {};  // the oldest first
@@ -99,8 +102,9 @@ class Truth {
   };
   using Keys = std::map<std::string, Key, std::less<>>;
 
-  // Each folder's own name, and the empty key, stand for the keys in it that
-  // were never written. Their past can be unknown too.
+  // The model starts with an entry for each folder's own name, and for the
+  // empty key. Those entries stand for the keys that were never written,
+  // because the store may also lose the knowledge that such a key was absent.
   Truth();
 
   // --- Writes ---
@@ -126,14 +130,17 @@ class Truth {
 
   // --- Clocks ---
 
-  // Some clock of the store is off by `error`. The truth does not try to know
-  // which member has read which clock, so it allows for this from now on.
+  // Notes that some clock of the store is off by `error`. The model does not
+  // track which member has read which clock, so from now on it allows for this
+  // error in every time.
   void NoteClockError(Duration error);
   bool clocks_were_right() const { return ahead_ == behind_; }
-  // A store sees only the times that its clock has shown. It must notice an
-  // error that is much larger than its duration, and that is then corrected. It
-  // cannot tell every other error from an idle period, or from a right clock.
-  // And a repair that has lost times may have lost the evidence too.
+  // Returns whether the store could have detected all clock errors so far. It
+  // sees only the times that its clock has shown. It must notice an error that
+  // is much larger than the time for which it lasted, and that is then
+  // corrected. Other errors can look like an idle period, or like a right
+  // clock. And a repair that has lost recorded times may have lost the evidence
+  // too.
   bool clock_errors_are_evident() const {
     return are_evident_ && !(may_lack_stamps_ && ahead_ != behind_);
   }
@@ -146,36 +153,42 @@ class Truth {
   void SetRetention(const AutoCompactionOptions& retention) {
     retention_ = retention;
   }
-  // Call these two afterwards, since the earlier rule may have been in force
-  // until `now`.
+  // Call these two after the store has changed the rule, since the earlier rule
+  // may have been in force until `now`.
   void SetRule(const KeepRule& rule, Timestamp now);
   void RemoveRule(const std::string& prefix, Timestamp now);
-  // Keys that are deleted now seem never to have existed.
+  // After a purge, a selected key that is currently deleted seems never to have
+  // existed.
   void Purge(const Selection& selection);
   void Erase(const std::string& key);
-  // A purge compacts only for etcd's calls, and Strata's still read the past.
+  // Notes a compaction that affects only etcd's calls, as that of a purge does.
+  // Strata's own calls can still read the past.
   void CompactForEtcd(Revision revision) {
     etcd_compacted_ = std::max(etcd_compacted_, revision);
   }
-  // A full disk, or damage, may have taken all that is compacted.
+  // Allows the store to have lost all compacted history, as it may after a full
+  // disk or damage.
   void LoseKeptHistory();
   // These are for the losses that a repair reports.
   void RaiseFloor(std::string_view key, Revision floor);
   void LoseRules();
   void LoseDeadlines() { may_lack_deadlines_ = true; }
   void LoseStamps();
-  // Raises the floors as far as the retention and the rules allow by now.
+  // Lets the store forget the versions that the retention and the rules allow
+  // it to discard by `now`, by raising the keys' floors.
   void Age(Timestamp now);
 
   const std::map<std::string, KeepRule>& rules() const { return rules_; }
-  // The most that compactions may have reached: those of users, and all.
+  // The highest revision that may have been compacted. compacted() counts only
+  // the compactions of users, and etcd_compacted() also those of purges.
   Revision compacted() const { return compacted_; }
   Revision etcd_compacted() const { return etcd_compacted_; }
   bool may_have_losses() const { return may_have_losses_; }
   bool may_lack_rules() const { return may_lack_rules_; }
   bool may_lack_deadlines() const { return may_lack_deadlines_; }
   bool may_lack_stamps() const { return may_lack_stamps_; }
-  // The highest floor of the selected keys.
+  // The oldest revision from which the store must be able to read all selected
+  // keys, which is the highest of their floors.
   Revision Floor(const Selection& selection) const;
 
  private:
@@ -193,7 +206,8 @@ class Truth {
   Duration last_error_{};
   bool are_evident_ = true;
   std::set<Duration> errors_ = {Duration::zero()};  // all that clocks have had
-  // The largest difference between two errors that is too small to be evident.
+  // The largest jump between two clock errors that is too small for the store
+  // to be sure to detect it.
   Duration unnoticed_{};
   Duration ahead_{};
   Duration behind_{};  // not positive

@@ -13,7 +13,8 @@ bool HaveOneValue(const Version* a, const Version* b) {
   return a == nullptr || b == nullptr ? a == b : a->value == b->value;
 }
 
-// The key's state may be impossible to restore, or end by itself.
+// Returns whether an undo may fail to restore this version, because it was
+// purged, or because its lease or deadline may end it.
 bool IsUnsure(const Version* version) {
   return version != nullptr && (version->temporary() || version->purged);
 }
@@ -24,8 +25,8 @@ bool IsPurged(const Truth& truth, const Version& change) {
   return last == nullptr || last->purged;
 }
 
-// The revisions of which a purge has taken some changes, but not all. They are
-// too rare for a random choice to find.
+// Returns the revisions of which a purge has removed some changes, but not all.
+// They are too rare for a random choice of a revision to find.
 std::vector<Revision> TornRevisions(const Truth& truth) {
   std::vector<Revision> torn;
   for (const auto& [revision, commit] : truth.commits()) {
@@ -103,7 +104,8 @@ void Workload::CheckUndone(const UndoResult& result, const Selection& selection,
       !result.conflicts.empty() ||
       std::ranges::count(result.changes, UndoOutcome::kConflict,
                          &UndoChange::outcome) > 0;
-  // Only an expiry or a lock can get in the way.
+  // A conflict is possible only if a key has expired, or a lock has been
+  // written, since the plan. Either would have made a new revision.
   bool may_be_incomplete =
       had_conflict && truth_.revision() > std::max(result.from, Revision(1));
   for (const auto& [name, key] : truth_.keys()) {
@@ -129,8 +131,9 @@ void Workload::CheckUndone(const UndoResult& result, const Selection& selection,
   }
 }
 
-// Forgets one key of a recent write as the manual says, by a delete and a
-// purge. The write's other keys remain, and nothing names the one that is gone.
+// Erases one key of a recent write, by a delete and a purge, and then reverts
+// that write. The write's other keys remain, and the store has no record of the
+// erased key's name.
 void Workload::ForgetAndRevert() {
   Follow(scene_);
   const auto& commits = truth_.commits();
@@ -194,8 +197,9 @@ void Workload::RevertUnder(const Selection& selection, Revision target) {
   CheckRevertRefusal(result.status(), selection, changes, target, from);
 }
 
-// A revert must not claim more than it has done. The commits of the truth still
-// have the changes of the keys that were deleted and purged.
+// Checks that a revert reports the parts of a revision that it has not
+// reverted. The model's commits still have the changes of keys that were
+// deleted and purged, so the test knows what the revert has missed.
 void Workload::CheckExtent(const RevertResult& result,
                            const RevertOptions& options,
                            const Selection& selection) {
@@ -220,7 +224,8 @@ void Workload::CheckExtent(const RevertResult& result,
     run_.Fail("a revert without a prefix has taken back only a part");
   if (result.complete != result.uncertain.empty())
     run_.Fail("`complete` and `uncertain` of the revert disagree");
-  // False doubts are faults too, since they make a program refuse good reverts.
+  // It is also a bug to report a revert as incomplete or partial without cause,
+  // because a program would then reject a good revert.
   if (may_lack_some || truth_.may_have_losses()) return;
   if (!result.complete || (!has_outside && !result.partial.empty()))
     run_.Fail("nothing explains that the revert doubts revision ", target);
@@ -270,7 +275,8 @@ void Workload::CheckRevertRefusal(const Status& error,
       MayBeOverLimit(error)) {
     return;
   }
-  // Gaps of other keys are no reason to refuse a revision that is wholly known.
+  // Unknown history of other keys is no reason to refuse a revision whose own
+  // keys are all known.
   truth_.Age(run_.Now());
   const auto is_known = [&](const Version& change) {
     const Truth::Key& key = truth_.keys().at(change.key);
@@ -281,7 +287,8 @@ void Workload::CheckRevertRefusal(const Status& error,
       std::ranges::all_of(truth_.commits().at(target).changes, is_known)) {
     run_.Fail("the revert refuses the whole revision ", target, ": ", error);
   }
-  // A purge may have taken any part of a revision that it has compacted.
+  // A purge may have removed any change of a revision that it has compacted, so
+  // the revert may refuse such a revision.
   if (error.reason() == Reason::kCompacted && run_.Has(Topic::kPurge) &&
       target <= truth_.etcd_compacted()) {
     return;

@@ -45,7 +45,8 @@ void Workload::ChangeLease() {
   random_.OneIn(4) ? RevokeLease(id) : RenewLease(id);
 }
 
-// A lease is promised from when its request was sent.
+// The store must keep a lease for its TTL, counted from when the request was
+// sent.
 void Workload::GrantLease() {
   const LeaseId id(++last_lease_);
   const std::chrono::seconds ttl(run_.AnyOf({3, 20, 100'000}));
@@ -159,7 +160,8 @@ void Workload::Compact() {
     ++attempts;
     return db->Compact(revision);
   });
-  // An earlier attempt, the retention or a purge may have come further.
+  // The compaction may fail as already done, because an earlier attempt, the
+  // retention or a purge may have compacted further.
   const bool may_be_late =
       attempts > 1 || run_.Has(Topic::kRetention) || run_.Has(Topic::kPurge);
   if (!compacted.ok() &&
@@ -237,7 +239,8 @@ void Workload::PurgeKeys(const std::vector<Selection>& purged) {
   }
 }
 
-// Looks for one of the purged values, since that reads all files.
+// Checks that a purged value is in none of the store's files. It looks for only
+// one of the values, because each search reads all files.
 void Workload::CheckErased(const EraseResult& result,
                            const std::set<std::string>& values_before) {
   for (const Remnant& remnant : result.remnants) {

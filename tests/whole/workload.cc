@@ -274,7 +274,8 @@ void Workload::Move() {
         .operations = 2});
 }
 
-// Both calls keep the key's lease and its deadline.
+// Calls Db::Update or Db::Increment. Both must keep the key's lease and its
+// deadline.
 void Workload::Update() {
   const bool counts = random_.OneIn(3);
   const std::string key = counts ? kCounterKey : AnyKey();
@@ -365,7 +366,9 @@ bool Workload::IsVersionOf(const Put& put, const Version& version,
          put_at <= truth_.LatestClock(run_.Now()) + kClockSlack;
 }
 
-// A member decides by the keys that it has applied, which may be older ones.
+// Returns whether the limit on the number of keys may explain the error. A
+// member checks that limit against the keys that it has applied, which may be
+// out of date.
 bool Workload::MayBeOverLimit(const Status& error) const {
   const auto written = std::ranges::count_if(
       truth_.keys(),

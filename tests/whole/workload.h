@@ -17,9 +17,10 @@
 
 namespace strata::whole {
 
-// One program that uses the features of its seed, a call at a time, and checks
-// each result against the truth. It knows the store only as a Db, so it is the
-// same for an embedded store, a simulated cluster and real processes.
+// A client program that uses the features which its seed has chosen, one call
+// at a time, and checks each result against the Truth, the test's model of the
+// store. It knows the store only as a Db, so it is the same for an embedded
+// store, a simulated cluster and real processes.
 class Workload {
  public:
   explicit Workload(const Scene& scene);
@@ -46,7 +47,8 @@ class Workload {
   struct Request {
     std::string what = {};
     std::function<StatusOr<Done>(Db*)> send = nullptr;
-    // What it writes if it is applied to the truth at this revision.
+    // Returns what the request writes if it is applied to the model's state at
+    // the given revision.
     std::function<Puts(Revision)> effect = nullptr;
     size_t operations = 1;
     bool as_guest = false;
@@ -101,8 +103,8 @@ class Workload {
   void CheckErased(const EraseResult& result,
                    const std::set<std::string>& values_before);
   void Defragment();
-  // Repeats a call that may change the store, until no fault explains its
-  // error.
+  // Repeats a call that may change the store, for as long as an injected fault
+  // explains its error.
   Status Insist(const std::function<Status(Db*)>& call);
 
   // undo.cc
