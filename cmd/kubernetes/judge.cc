@@ -112,10 +112,15 @@ StatusOr<Verdict> JudgeOpaque(const Object& past, const Object& now,
   return Verdict{kUnknown, why + ", but an encrypted object has no manifest"};
 }
 
-// Whether a controller has made the difference, and not a person.
+// Returns a verdict if a controller may have made the difference, and nullopt
+// if a person has.
 std::optional<Verdict> JudgeControllersEdit(const Object& past,
                                             const Object& now, bool insists) {
   using readable::Editor;
+  // Endpoints that a person had written go back, even if a controller has
+  // overwritten them because their Service got a selector.
+  if (now.place.Is("services/endpoints") && !readable::IsDerived(past.tree))
+    return std::nullopt;
   for (const Tree* tree : {&now.tree, &past.tree}) {
     if (readable::IsDerived(*tree))
       return Verdict{kControlled, ControllerText(*tree)};
@@ -133,8 +138,8 @@ std::optional<Verdict> JudgeControllersEdit(const Object& past,
                              "purpose, as when it renews a key"};
 }
 
-// It has its old intent. If kubectl has restored that, the records of
-// who wrote it still go back, so that the next apply does not conflict.
+// Judges an object that has its old intent. If kubectl has restored that, its
+// managedFields still go back, so that Helm's next apply does not conflict.
 Verdict JudgeSame(const Object& past, const Object& now, const Tree& wanted) {
   auto value =
       wanted == now.tree
@@ -152,6 +157,10 @@ Verdict JudgeCreatedAgain(const Object& past, const Object& now,
   const auto differs = [&](const auto&... path) {
     return MemberOf(past.tree, path...) != MemberOf(now.tree, path...);
   };
+  if (IsTerminating(now.tree))
+    return {kLeave, std::string(kCreatedAgain) +
+                        ", and the new one is being deleted; repeat the undo "
+                        "once that is gone"};
   if (now.place.Is("persistentvolumeclaims") && differs("spec", "volumeName"))
     return {kReplace,
             std::string(kCreatedAgain) +
@@ -166,18 +175,18 @@ Verdict JudgeCreatedAgain(const Object& past, const Object& now,
        (readable::RunsPods(now.tree) && differs("spec", "selector")) ||
        differs("spec", "clusterIP")))
     return {kReplace, kCreatedAgain};
-  const Verdict edit = JudgeBuiltInEdit(now, wanted);
+  Verdict edit = JudgeBuiltInEdit(now, wanted);
   if (edit.kind != kWrite) return edit;
   return {kUpdate, std::string(kCreatedAgain) +
                        "; if the API server refuses the update, delete it and "
                        "repeat the undo"};
 }
 
-// Of an object that keeps its UID.
+// Judges an object that still has its UID, but not its old intent.
 StatusOr<Verdict> JudgeEdit(const Object& past, const Object& now,
                             const Tree& wanted, const Circumstances& around) {
   const bool revives = IsTerminating(now.tree) && !IsTerminating(past.tree);
-  // Then it is only stored in another version.
+  // With the same intent, the two differ only in their stored version.
   const bool same = !revives && readable::HasSameIntent(past.tree, now.tree);
   if (revives && now.place.Is("pods"))
     return Verdict{kCreate,
@@ -231,7 +240,8 @@ Verdict JudgeNew(const Object& now) {
   if (readable::FollowsOwner(now.tree) || now.is_default() ||
       (readable::IsSystemMade(now.tree) && !now.holds_data()))
     return {kControlled, ControllerText(now.tree)};
-  if (!now.is_readable()) return {kUnknown, kOpaque};
+  if (!now.is_readable())
+    return {kDelete, "it is new, but encrypted, so its owners are unknown"};
   if (IsTerminating(now.tree))
     return {kControlled, "it is already being deleted"};
   if (now.holds_data()) return {kDelete, "it is new, but may hold data"};
@@ -339,7 +349,12 @@ StatusOr<Verdict> JudgeGone(const Object& past, Facts* facts) {
     return Verdict{kUnknown, kNoDescriptor};
   if (has_addresses) {
     ASSIGN_OR_RETURN(const std::string taken, facts->WhyTaken(past));
-    return taken.empty() ? verdict : Verdict{kCreate, taken};
+    return taken.empty()
+               ? verdict
+               : Verdict{kCreate,
+                         taken +
+                             "; free that and repeat the undo, or create it "
+                             "anew, with another node port if it has one"};
   }
   ASSIGN_OR_RETURN(const std::string value, WithLastStatus(past, facts));
   verdict.value = value;
@@ -356,13 +371,31 @@ StatusOr<Verdict> JudgeGone(const Object& past, Facts* facts) {
   return verdict;
 }
 
-StatusOr<bool> HasSelector(const Object& endpoints, Facts* facts) {
-  const std::string_view name =
-      endpoints.key.substr(endpoints.place.kind_prefix.size());
-  ASSIGN_OR_RETURN(
-      const auto* service,
-      facts->Find((endpoints.root + "services/specs/").append(name)));
-  return !MemberOf(service->tree, "spec", "selector").empty();
+// Whether the Service of these endpoints has a selector. For past endpoints the
+// past Service counts, since the mistake may have been to add the selector.
+StatusOr<bool> HasSelector(const Object& endpoints, bool is_past,
+                           Facts* facts) {
+  const std::string key =
+      (endpoints.root + "services/specs/")
+          .append(endpoints.key.substr(endpoints.place.kind_prefix.size()));
+  Tree service;
+  if (is_past) {
+    ASSIGN_OR_RETURN(service, facts->FindPast(key));
+  }
+  if (service.is_null()) {
+    ASSIGN_OR_RETURN(const auto* present, facts->Find(key));
+    service = present->tree;
+  }
+  return !MemberOf(service, "spec", "selector").empty();
+}
+
+// Empty unless the object is the token of an account.
+std::string AccountKeyOf(const Object& token) {
+  if (TextOf(token.tree, "type") != "kubernetes.io/service-account-token")
+    return "";
+  return (token.root + "serviceaccounts/").append(token.place.space) + "/" +
+         TextOf(token.tree, "metadata", "annotations",
+                "kubernetes.io/service-account.name");
 }
 
 // Adds what must exist before the object does, unless it is there.
@@ -374,30 +407,41 @@ Status FindNeeds(const Object& past, Facts* facts, Verdict* verdict) {
     ASSIGN_OR_RETURN(const auto* home, facts->Find(key));
     if (!home->exists && !home->never_existed) verdict->needs.push_back(key);
   }
-  if (TextOf(past.tree, "type") != "kubernetes.io/service-account-token")
-    return Status::Ok();
-  // The token controller deletes a token whose account has another UID.
-  const Tree& notes = MemberOf(past.tree, "metadata", "annotations");
-  const std::string uid = TextOf(notes, "kubernetes.io/service-account.uid");
-  const std::string key =
-      (past.root + "serviceaccounts/").append(past.place.space) + "/" +
-      TextOf(notes, "kubernetes.io/service-account.name");
-  ASSIGN_OR_RETURN(const auto* account, facts->Find(key));
-  if (!account->exists || (!uid.empty() && !account->tree.is_null() &&
-                           readable::UidOf(account->tree) != uid))
-    verdict->needs.push_back(key);
+  const std::string account = AccountKeyOf(past);
+  if (account.empty()) return Status::Ok();
+  ASSIGN_OR_RETURN(const auto* found, facts->Find(account));
+  if (!found->exists) verdict->needs.push_back(account);
   return Status::Ok();
 }
 
+// A token is valid only for the UID of its account, and the token controller
+// deletes it if that has changed.
+StatusOr<Verdict> JudgeToken(const Object& past, Facts* facts) {
+  const std::string key = AccountKeyOf(past);
+  if (key.empty()) return Verdict();
+  const std::string uid = TextOf(past.tree, "metadata", "annotations",
+                                 "kubernetes.io/service-account.uid");
+  ASSIGN_OR_RETURN(const auto* account, facts->Find(key));
+  if (!account->exists || account->tree.is_null() || uid.empty() ||
+      readable::UidOf(account->tree) == uid)
+    return Verdict();
+  return Verdict{
+      .kind = kLeave,
+      .reason =
+          "its account has been created again, so the old token would not be "
+          "valid; to get both back, delete the account and repeat the undo",
+      .command = DeleteCommand(*readable::ParseObjectKey(past.root, key))};
+}
+
 // Empty unless the object's kind or origin shows that it is derived.
-StatusOr<std::string> WhyDerived(const Object& object, Facts* facts) {
-  if (object.place.Is("jobs", "pods") &&
-      MemberOf(object.tree, "metadata", "annotations").contains("helm.sh/hook"))
+StatusOr<std::string> WhyDerived(const Object& object, bool is_past,
+                                 Facts* facts) {
+  if (object.place.Is("jobs", "pods") && object.is_helm_hook())
     return std::string("it is a hook that Helm runs");
   bool derived = object.place.is_transient();
   if (object.place.Is("services/endpoints") &&
       !readable::IsControlled(object.tree)) {
-    ASSIGN_OR_RETURN(derived, HasSelector(object, facts));
+    ASSIGN_OR_RETURN(derived, HasSelector(object, is_past, facts));
   }
   return derived ? ControllerText(object.tree) : std::string();
 }
@@ -424,7 +468,11 @@ StatusOr<Verdict> Judge(const Object* past, const Object* now,
   if (any.place.resource.empty())
     return Verdict{kUnknown,
                    "it is a Kubernetes object, but not under --etcd-prefix"};
-  ASSIGN_OR_RETURN(std::string why, WhyDerived(any, around.facts));
+  if (past == nullptr && any.is_helm_hook() &&
+      MemberOf(any.tree, "status").contains("active") && any.place.Is("jobs"))
+    return Verdict{kDelete, "it is a new hook of Helm, and it still runs"};
+  ASSIGN_OR_RETURN(std::string why,
+                   WhyDerived(any, past != nullptr, around.facts));
   if (!why.empty()) return Verdict{kControlled, why};
   if (past == nullptr) {
     if (Verdict verdict = JudgeNew(*now); verdict.kind != kWrite)
@@ -436,9 +484,10 @@ StatusOr<Verdict> Judge(const Object* past, const Object* now,
     return Verdict{kName,
                    "its machine may be gone; if that still runs, restart its "
                    "kubelet or bring the Node back"};
-  ASSIGN_OR_RETURN(Verdict verdict, now != nullptr
-                                        ? JudgeChanged(*past, *now, around)
-                                        : JudgeGone(*past, around.facts));
+  ASSIGN_OR_RETURN(Verdict verdict, JudgeToken(*past, around.facts));
+  if (verdict.kind != kWrite) return verdict;
+  ASSIGN_OR_RETURN(verdict, now != nullptr ? JudgeChanged(*past, *now, around)
+                                           : JudgeGone(*past, around.facts));
   if (verdict.kind == kWrite || verdict.kind == kUpdate) {
     ASSIGN_OR_RETURN(why, around.admission->WhyBlocksItself(*past));
     if (!why.empty()) return Verdict{kName, why};

@@ -70,8 +70,25 @@ StatusOr<Revision> FindMark(const KeyBounds& records, State last,
 struct Deletion {
   Revision revision;
   std::string key;
-  bool of_release = false;
+  Release release = {};
 };
+
+// If the object's release had been uninstalled by `last`, the deletion began
+// with Helm's mark. The result is only a suggestion, so errors are ignored.
+Revision FindBeginning(const std::string& root, const Deletion& first,
+                       State last) {
+  if (first.release.empty()) return first.revision;
+  const KeyBounds records = first.release.Records(root);
+  bool is_installed = false;
+  const Status status = ForEachValue(last, records, [&](const KeyValue&) {
+    is_installed = true;
+    return false;
+  });
+  if (!status.ok() || is_installed) return first.revision;
+  const auto mark =
+      FindMark(records, {last.db, first.revision}, /*has_deleted=*/true);
+  return mark.ok() && *mark != Revision() ? *mark : first.revision;
+}
 
 // What people deleted just before the namespace, the newest first.
 StatusOr<std::vector<Deletion>> LastDeletions(const ObjectSelector& objects,
@@ -99,9 +116,10 @@ StatusOr<std::vector<Deletion>> LastDeletions(const ObjectSelector& objects,
                            readable::CompareObjects(before, after)))
       continue;
     const std::string_view value = after.value_or(before.value_or(""));
-    const bool of_release = !release.empty() && Release::Of(value) == release;
+    const Release its_release = Release::Of(value);
+    const bool of_release = !release.empty() && its_release == release;
     if (IsGone(after ? &kv : nullptr)) {
-      deletions.push_back({kv.mod_revision, std::string(kv.key), of_release});
+      deletions.push_back({kv.mod_revision, std::string(kv.key), its_release});
       time = change.time;
     } else if (of_release || release.empty()) {
       break;
@@ -129,17 +147,32 @@ StatusOr<Release> FindUninstalled(const std::string& root,
   return release;
 }
 
-// All keys under `root`, but for Nodes and the kinds that no undo restores.
-std::vector<KeyBounds> RangesOfCharts(const std::string& root) {
-  std::set<std::string> skipped = {root + "minions/"};
+// All keys under `root`, but for the kinds that controllers write all the time.
+std::vector<KeyBounds> QuietRanges(const std::string& root) {
+  std::set<std::string> skipped;
   for (const char* kind : readable::kTransientKinds)
     skipped.insert(root + kind);
+  for (const char* kind : readable::kChurnKinds) skipped.insert(root + kind);
   std::vector<KeyBounds> ranges = {KeyBounds::OfPrefix(root)};
   for (const std::string& kind : skipped) {
     std::string end = std::exchange(ranges.back().end, kind);
     ranges.push_back({PrefixEnd(kind), std::move(end)});
   }
   return ranges;
+}
+
+// Those kinds are most of a cluster, and a chart rarely has them. So they are
+// read only in the namespaces of `keys`, where a release has other objects.
+std::vector<KeyBounds> BusyRanges(const std::string& root,
+                                  const std::vector<std::string>& keys) {
+  api::KeyIntervals ranges;
+  for (const std::string& key : keys) {
+    const std::string_view space = readable::ParseObjectKey(root, key)->space;
+    if (space.empty()) continue;
+    for (const char* kind : readable::kChurnKinds)
+      ranges.Add(KeyBounds::OfPrefix((root + kind).append(space) + "/"));
+  }
+  return ranges.List();
 }
 
 // The UIDs without which Kubernetes deletes the object. A token has that of its
@@ -154,13 +187,22 @@ std::vector<std::string> OwnerUidsOf(const Tree& object) {
   return uids;
 }
 
-// Adds the UID of an object that is gone or replaced.
+// Whether the past object is gone, terminating, or replaced by another.
+bool WasDeleted(const KeyValue* past, const KeyValue* now) {
+  if (past == nullptr) return false;
+  if (IsGone(now)) return true;
+  // An encrypted object that an undo has brought back has its old bytes.
+  if (readable::IsEncrypted(past->value))
+    return past->create_revision != now->create_revision &&
+           past->value != now->value;
+  return readable::UidOf(readable::DecodeStored(past->value)) !=
+         readable::UidOf(readable::DecodeStored(now->value));
+}
+
 void AddIfDeleted(std::vector<std::string>* uids, const KeyValue* past,
                   const KeyValue* now) {
-  if (past == nullptr) return;
-  std::string uid = readable::UidOf(readable::DecodeStored(past->value));
-  if (IsGone(now) || uid != readable::UidOf(readable::DecodeStored(now->value)))
-    uids->push_back(std::move(uid));
+  if (WasDeleted(past, now))
+    uids->push_back(readable::UidOf(readable::DecodeStored(past->value)));
 }
 
 }  // namespace
@@ -196,22 +238,23 @@ Status Related::AddReleases(std::span<const std::string> spaces) {
   std::vector<std::string> keys;
   std::string encrypted;  // the first such key elsewhere
   bool has_records = !uninstalled.empty();
-  RETURN_IF_ERROR(ForEachDifference(
-      RangesOfCharts(root_), [&](const KeyValue* past, const KeyValue* now) {
-        const KeyValue& kv = now != nullptr ? *now : *past;
-        const auto place = readable::ParseObjectKey(root_, kv.key);
-        if (!place) return;
-        const std::string_view space =
-            place->Is("namespaces") ? place->name : place->space;
-        if (std::ranges::count(spaces, space) > 0) {
-          has_records = has_records || place->is_helm_record();
-        } else if (is_released(past) || is_released(now)) {
-          keys.emplace_back(kv.key);
-        } else if (encrypted.empty() && readable::IsEncrypted(kv.value) &&
-                   !place->is_helm_record()) {
-          encrypted = kv.key;
-        }
-      }));
+  const auto visit = [&](const KeyValue* past, const KeyValue* now) {
+    const KeyValue& kv = now != nullptr ? *now : *past;
+    const auto place = readable::ParseObjectKey(root_, kv.key);
+    if (!place) return;
+    const std::string_view space =
+        place->Is("namespaces") ? place->name : place->space;
+    if (std::ranges::count(spaces, space) > 0) {
+      has_records = has_records || place->is_helm_record();
+    } else if (is_released(past) || is_released(now)) {
+      keys.emplace_back(kv.key);
+    } else if (encrypted.empty() && readable::IsEncrypted(kv.value) &&
+               !place->is_helm_record()) {
+      encrypted = kv.key;
+    }
+  };
+  RETURN_IF_ERROR(ForEachDifference(QuietRanges(root_), visit));
+  RETURN_IF_ERROR(ForEachDifference(BusyRanges(root_, keys), visit));
   if (has_records && !encrypted.empty())
     warning_ = "encrypted objects elsewhere have changed too, such as " +
                Quoted(encrypted) +
@@ -220,7 +263,7 @@ Status Related::AddReleases(std::span<const std::string> spaces) {
   for (const std::string& key : keys) {
     released_.insert(key);
     ranges_.Add(KeyBounds::OfKey(key));
-    RETURN_IF_ERROR(AddObject(key));
+    RETURN_IF_ERROR(AddIfGone(key));
   }
   return Status::Ok();
 }
@@ -251,6 +294,14 @@ Status Related::AddContents(const ObjectKey& place,
 }
 
 Status Related::AddObject(const std::string& key) {
+  // Kubernetes' own cluster-scoped objects own no Secrets.
+  const auto place = readable::ParseObjectKey(root_, key);
+  if (place && (!place->space.empty() || !place->group.empty()))
+    doubtful_spaces_.emplace(place->space);
+  return AddIfGone(key);
+}
+
+Status Related::AddIfGone(const std::string& key) {
   std::vector<std::string> uids;
   const KeyBounds keys = KeyBounds::OfKey(key);
   RETURN_IF_ERROR(
@@ -269,6 +320,13 @@ StatusOr<std::vector<KeyBounds>> Related::Ranges() {
   return ranges_.List();
 }
 
+void Related::AddDoubtful(std::string_view key) {
+  const auto place = readable::ParseObjectKey(root_, key);
+  if (!place || place->is_helm_record() || ranges_.Contains(key)) return;
+  doubtful_.emplace(key);
+  ranges_.Add(KeyBounds::OfKey(key));
+}
+
 Status Related::AddDependents(std::string_view space,
                               std::vector<std::string> uids) {
   ASSIGN_OR_RETURN(
@@ -285,13 +343,15 @@ Status Related::AddDependents(std::string_view space,
   });
   // By the owner's UID, a key and its UID.
   std::multimap<std::string, std::pair<std::string, std::string>> deleted;
-  RETURN_IF_ERROR(
-      ForEachDifference(ranges, [&](const KeyValue* past, const KeyValue* now) {
-        if (past == nullptr || !IsGone(now)) return;
-        const Tree object = readable::DecodeStored(past->value);
-        for (const std::string& owner : OwnerUidsOf(object))
-          deleted.emplace(owner, std::pair(past->key, readable::UidOf(object)));
-      }));
+  RETURN_IF_ERROR(ForEachDifference(ranges, [&](const KeyValue* past,
+                                                const KeyValue* now) {
+    if (!WasDeleted(past, now)) return;
+    const Tree object = readable::DecodeStored(past->value);
+    if (readable::IsEncrypted(past->value) && doubtful_spaces_.contains(space))
+      AddDoubtful(past->key);
+    for (const std::string& owner : OwnerUidsOf(object))
+      deleted.emplace(owner, std::pair(past->key, readable::UidOf(object)));
+  }));
   for (size_t i = 0; i < uids.size(); ++i) {
     while (const auto dependent = deleted.extract(uids[i])) {
       const auto& [key, uid] = dependent.mapped();
@@ -302,8 +362,10 @@ Status Related::AddDependents(std::string_view space,
   return Status::Ok();
 }
 
-bool Related::Contains(std::string_view key, const KeyValue* now) const {
-  return released_.contains(key) || (ranges_.Contains(key) && IsGone(now));
+bool Related::Contains(const KeyValue* past, const KeyValue* now) const {
+  const std::string_view key = (past != nullptr ? past : now)->key;
+  return released_.contains(key) ||
+         (ranges_.Contains(key) && WasDeleted(past, now));
 }
 
 StatusOr<Uninstall> FindUninstall(const std::string& root,
@@ -314,7 +376,8 @@ StatusOr<Uninstall> FindUninstall(const std::string& root,
   ASSIGN_OR_RETURN(const auto deletions, LastDeletions(objects, release, last));
   Uninstall found = {last.revision};
   for (const Deletion& deletion : deletions) {
-    if (deletion.of_release) found.before = deletion.revision - 1;
+    if (!release.empty() && deletion.release == release)
+      found.before = deletion.revision - 1;
   }
   if (!release.empty()) {
     ASSIGN_OR_RETURN(
@@ -324,10 +387,11 @@ StatusOr<Uninstall> FindUninstall(const std::string& root,
   }
   if (deletions.empty() || deletions.back().revision > found.before)
     return found;
+  const Revision began = FindBeginning(root, deletions.back(), last);
   found.warning = "objects such as " + Quoted(deletions.back().key) +
                   " were deleted just before the namespace; to bring them back "
                   "too, pass --to " +
-                  std::to_string(deletions.back().revision.value() - 1);
+                  std::to_string(began.value() - 1);
   return found;
 }
 

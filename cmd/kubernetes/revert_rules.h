@@ -11,10 +11,10 @@ namespace strata::kubernetes {
 
 struct RevertRulesOptions {
   std::string root = {};
-  bool is_one = false;  // the user has named one revision
-  bool raw = false;     // objects are only ordered, and compared as bytes
-  // As in ObjectPlannerOptions.
-  bool for_kubectl = false;
+  bool is_one = false;       // the user has named one revision
+  bool raw = false;          // objects are only ordered, and compared as bytes
+  bool for_kubectl = false;  // as in ObjectPlannerOptions
+  // As in CommandLine.
   std::string connection = {};
   std::string command = {};
 };
@@ -25,7 +25,7 @@ struct RevertPlan {
   // If two objects have one kind, the revert's transaction writes no object.
   // The caller writes them afterwards, in this order; see revert_writer.h.
   std::vector<undo::Change> later = {};
-  bool needs_restart = false;  // see kRestartAdvice
+  std::string warning = {};  // of WriteOrder::Settle
 };
 
 // Reverts the intent of Kubernetes' objects, and the bytes of other keys.

@@ -12,6 +12,15 @@ namespace {
 using undo::Action;
 using undo::Change;
 
+constexpr char kRestartAdvice[] =
+    "restart kube-controller-manager first, unless you have done so since the "
+    "deletion: its garbage collector remembers the deleted owners, and may "
+    "delete again what they own";
+constexpr char kStopAdvice[] =
+    "this cancels a deletion that is in progress, so stop "
+    "kube-controller-manager until it is written: a running one remembers the "
+    "deletion, and may continue it";
+
 // An object never matches this guard, so Reconsider decides.
 constexpr int64_t kNoGuard = -1;
 
@@ -85,10 +94,17 @@ void WriteOrder::Add(const Change& change) {
   const Object object = Object::Of(root_, change.key, change.value);
   const size_t number = steps_.size();
   steps_.push_back({change.key, StageOf(change, object), change.revives});
-  for (const Tree& owner : readable::OwnersOf(object.tree))
+  for (const Tree& owner : readable::OwnersOf(object.tree)) {
+    if (for_kubectl_) break;
     steps_.back().owners.push_back(
-        {TextOf(owner, "uid"), TextOf(owner, "name")});
+        {TextOf(owner, "uid"), TextOf(owner, "kind"), TextOf(owner, "name")});
+  }
   if (!change.revives) return;
+  // Only a plan that copies bytes replaces an object, and it has `current`.
+  if (change.action == Action::kChange &&
+      (!change.current ||
+       readable::IsTerminating(readable::DecodeStored(*change.current))))
+    cancels_deletion_ = true;
   if (object.is_readable()) {
     by_uid_.emplace(readable::UidOf(object.tree), number);
   } else {
@@ -104,13 +120,12 @@ void WriteOrder::FindOwners(Step* step) const {
       step->owner_steps.push_back(found->second);
       return false;
     }
-    // An owner is in the object's own namespace, or in none.
+
     const auto place = readable::ParseObjectKey(root_, step->key);
     for (auto [at, end] = by_name_.equal_range(owner.name); at != end; ++at) {
       const auto other =
           readable::ParseObjectKey(root_, steps_[at->second].key);
-      if (!place || !other || other->space.empty() ||
-          other->space == place->space)
+      if (!place || !other || MayBeOwner(*other, owner.kind, place->space))
         step->owner_steps.push_back(at->second);
     }
     return step->owner_steps.size() == known;
@@ -132,7 +147,7 @@ void WriteOrder::DelayOwners() {
   }
 }
 
-bool WriteOrder::Settle() {
+std::string WriteOrder::Settle() {
   bool has_owned = false, may_own = false;
   for (Step& step : steps_) {
     FindOwners(&step);
@@ -145,7 +160,8 @@ bool WriteOrder::Settle() {
     }
   }
   DelayOwners();
-  return has_owned || (may_own && !by_name_.empty());
+  if (cancels_deletion_) return kStopAdvice;
+  return has_owned || (may_own && !by_name_.empty()) ? kRestartAdvice : "";
 }
 
 bool WriteOrder::Detach(const Step& step, Change* change) const {
@@ -160,8 +176,9 @@ bool WriteOrder::Detach(const Step& step, Change* change) const {
   detached["metadata"].erase("ownerReferences");
   if (!others.empty()) detached["metadata"]["ownerReferences"] = others;
   auto value = readable::EncodeObject(detached, {object.original()});
-  if (value) change->value = *std::move(value);
-  return value.has_value();
+  if (!value) return false;
+  change->value = *std::move(value);
+  return true;
 }
 
 // `waits`: the next write begins with a pause.

@@ -14,11 +14,6 @@
 
 namespace strata::kubernetes {
 
-inline constexpr char kRestartAdvice[] =
-    "restart kube-controller-manager first, unless you have done so since the "
-    "deletion: its garbage collector remembers the deleted owners, and may "
-    "delete again what they own";
-
 // If `change` writes an object, sets its `alone` and `revives`.
 // REQUIRES: it has its `current` value
 void MarkObject(std::string_view root, undo::Change* change);
@@ -32,18 +27,21 @@ class WriteOrder {
   using Load = std::function<StatusOr<undo::Change>(size_t number)>;
   using Sink = std::function<Status(undo::Change)>;
 
-  explicit WriteOrder(std::string root) : root_(std::move(root)) {}
+  // `for_kubectl`: the changes are only printed, so none is written twice.
+  explicit WriteOrder(std::string root, bool for_kubectl = false)
+      : root_(std::move(root)), for_kubectl_(for_kubectl) {}
 
   // REQUIRES: it is a write, and MarkObject has marked it
   void Add(const undo::Change& change);
-  // Returns whether kRestartAdvice applies.
-  bool Settle();
+  // Returns a warning if the garbage collector may work against these writes,
+  // and otherwise an empty string.
+  std::string Settle();
   // Passes on each change, and the second writes that some need.
   Status Emit(const Load& load, const Sink& sink) const;
 
  private:
   struct Owner {
-    std::string uid, name;
+    std::string uid, kind, name;
   };
   struct Step {
     std::string key;
@@ -66,7 +64,9 @@ class WriteOrder {
   Status EmitSecondWrites(const Load& load, const Sink& sink) const;
 
   const std::string root_;
+  const bool for_kubectl_;
   std::vector<Step> steps_;
+  bool cancels_deletion_ = false;
   // The objects that come back, by UID; the encrypted ones by name.
   std::map<std::string, size_t> by_uid_;
   std::multimap<std::string, size_t> by_name_;

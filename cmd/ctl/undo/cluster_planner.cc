@@ -24,6 +24,16 @@ constexpr uint64_t kKeysPerProgress = 256;
 constexpr size_t kCheckedNamesMax = 100;
 constexpr size_t kSuggestedNamesMax = 5;
 
+// Whether --only-deleted selects it. An interrupted undo may have brought it
+// back without its owners.
+bool IsStillToComeBack(const KeyValue* past, const KeyValue* now) {
+  if (past == nullptr) return false;
+  return kubernetes::IsGone(now) ||
+         (now->create_revision != past->create_revision &&
+          kubernetes::HasLostOwners(readable::DecodeStored(past->value),
+                                    readable::DecodeStored(now->value)));
+}
+
 class ClusterPlanner {
  public:
   using Progress = std::function<Status(const std::string&)>;
@@ -47,7 +57,9 @@ class ClusterPlanner {
                 .must_be_atomic = request.atomic == true} {}
 
   StatusOr<std::unique_ptr<Plan>> Run() {
-    Sorter sorter(world_.env, request_.temp_file, request_.selection.root);
+    Sorter sorter(
+        world_.env, request_.temp_file,
+        kubernetes::WriteOrder(request_.selection.root, request_.for_kubectl));
     Status status = FindTarget();
     if (status.ok()) status = GoBeforeUninstall();
     if (status.ok()) status = Compare(&sorter);
@@ -55,8 +67,9 @@ class ClusterPlanner {
     RETURN_IF_ERROR(Explained(status));
     archive_.reset();
     RETURN_IF_ERROR(progress_("ordering the changes"));
-    if (sorter.Settle() && !request_.for_kubectl)
-      header_.warnings.emplace_back(kubernetes::kRestartAdvice);
+    if (std::string advice = sorter.Settle();
+        !advice.empty() && !request_.for_kubectl)
+      header_.warnings.push_back(std::move(advice));
     return Plan::Create(world_.env, request_.path, std::move(header_),
                         [&](ChangeWriter* out) { return sorter.WriteTo(out); });
   }
@@ -201,19 +214,23 @@ class ClusterPlanner {
     return all.List();
   }
 
-  kubernetes::ObjectPlannerOptions ObjectOptions() {
+  kubernetes::ObjectPlannerOptions ObjectOptions(
+      const kubernetes::Related* related) {
     const std::string& archive = request_.archive.url;
-    return {
-        .root = request_.selection.root,
-        .past = past(),
-        .now = now(),
-        .keep_new = request_.keep_new,
-        .for_kubectl = request_.for_kubectl,
-        .is_named = std::bind_front(&Selection::Names, &request_.selection),
-        .insists =
-            std::bind_front(&Selection::NamesObject, &request_.selection),
-        .connection = request_.connection,
-        .archive = archive.empty() ? "" : " --archive " + ShellWord(archive)};
+    return {.root = request_.selection.root,
+            .past = past(),
+            .now = now(),
+            .keep_new = request_.keep_new,
+            .for_kubectl = request_.for_kubectl,
+            .is_named = std::bind_front(&Selection::Names, &request_.selection),
+            .insists =
+                std::bind_front(&Selection::NamesObject, &request_.selection),
+            .is_doubtful =
+                std::bind_front(&kubernetes::Related::IsDoubtful, related),
+            .line = {.connection = request_.connection,
+                     .archive = archive.empty()
+                                    ? ""
+                                    : " --archive " + ShellWord(archive)}};
   }
 
   Status CheckTarget() {
@@ -244,13 +261,12 @@ class ClusterPlanner {
     const auto select = [&](const KeyValue* before,
                             const KeyValue* after) -> StatusOr<bool> {
       const KeyValue& either = before != nullptr ? *before : *after;
-      if (!selection.Contains(either) && !related.Contains(either.key, after))
+      if (!selection.Contains(either) && !related.Contains(before, after))
         return false;
       if (++compared % kKeysPerProgress == 0) {
         RETURN_IF_ERROR(progress_(std::to_string(compared) + " keys compared"));
       }
-      if (header_.only_deleted &&
-          (before == nullptr || !kubernetes::IsGone(after)))
+      if (header_.only_deleted && !IsStillToComeBack(before, after))
         return false;
       if (checks_history())
         RETURN_IF_ERROR(CheckSameHistory(before, after, past().revision));
@@ -263,7 +279,8 @@ class ClusterPlanner {
       deletions.Inspect(change);
       return sorter->Add(change);
     };
-    ObjectPlan objects(world_.env, request_.temp_file, ObjectOptions(), add);
+    ObjectPlan objects(world_.env, request_.temp_file, ObjectOptions(&related),
+                       add);
     const auto judge = [&](Change change) {
       kubernetes::MarkObject(selection.root, &change);
       has_objects = has_objects || change.alone;
@@ -279,6 +296,7 @@ class ClusterPlanner {
                                    .select = select},
                                   intervals, judge));
     RETURN_IF_ERROR(objects.Finish());
+    Warn(objects.warnings());
     if (has_objects) {
       if (!request_.raw) header_.intent_root = selection.root;
       header_.obstacle =
@@ -291,12 +309,15 @@ class ClusterPlanner {
     if (!header_.has_gap) WarnOfUnknownKeys(compared > 0);
     RETURN_IF_ERROR(compared == 0 && !header_.has_gap ? WarnUnlessObjectsExist()
                                                       : WarnOfUnknownNames());
-    ASSIGN_OR_RETURN(auto warnings,
+    ASSIGN_OR_RETURN(const auto warnings,
                      deletions.List(past(), now(), request_.raw));
-    for (std::string& warning : warnings) {
-      header_.warnings.push_back(std::move(warning));
-    }
+    Warn(warnings);
     return Status::Ok();
+  }
+
+  void Warn(const std::vector<std::string>& warnings) {
+    header_.warnings.insert(header_.warnings.end(), warnings.begin(),
+                            warnings.end());
   }
 
   // Behind a namespace, the keys have other names than in the archive, and the
