@@ -5,7 +5,7 @@ namespace strata {
 
 // The version of the programs, the libraries and the packages. Every build and
 // package reads it from this line.
-inline constexpr char kVersion[] = "1.3.0";
+inline constexpr char kVersion[] = "1.4.0";
 
 // The git commit that the linked library was built from: twelve hex digits,
 // followed by "-dirty" if files were modified. It is "unknown" if the source

@@ -4,7 +4,7 @@ name: strata
 
 x-member: &member
   # No image is published: build one with `make image`, and load it.
-  image: ${STRATA_IMAGE:-localhost/strata:1.3.0}
+  image: ${STRATA_IMAGE:-localhost/strata:1.4.0}
   restart: unless-stopped
   user: "65532:65532"
   read_only: true
