@@ -10,6 +10,8 @@ import os
 import pathlib
 import subprocess
 import sys
+import tarfile
+import tempfile
 import threading
 import unittest
 
@@ -216,6 +218,21 @@ class OnPostgres(Upgrade):
 
     def drain(self, member):
         """Any server takes writes, so there is nothing to transfer."""
+
+
+class ValuesInTheIndex(unittest.TestCase):
+    def test_release_1_3_reads_and_changes_such_a_store(self):
+        old, = (release / "stratautl" for release in RELEASES if release.name == "1.3.0")
+        store = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "ordered")
+        with tarfile.open(HERE.parent / "promises/testdata/format8.tar.xz") as packed:
+            packed.extractall(store.parent)
+        before = run("stratautl", "db", "export", store).splitlines()
+        run(old, "db", "put", "record/0001", "changed", f"--data-dir={store}")
+        for program in old, "stratautl":
+            run(program, "db", "check", store)
+            after = run(program, "db", "export", store).splitlines()
+            self.assertIn("changed", after[1])
+            self.assertEqual(before[:1] + before[2:], after[:1] + after[2:])
 
 
 for release, kind in itertools.product(RELEASES, (OnRaft, OnPostgres)):
