@@ -20,6 +20,8 @@ import docs_check
 import tree
 
 PROGRAM = "docs/examples/embedded.cc"
+# The examples of the layers that are also libraries without the store.
+LAYERS = {"counter": "strata_raft", "journal": "strata_wal"}
 
 
 def run(folder: pathlib.Path, *command: str | pathlib.Path) -> str:
@@ -53,6 +55,10 @@ def write_workspace(top: pathlib.Path, folder: pathlib.Path, remote: pathlib.Pat
             text = rest.replace("URL", f"file://{remote}").replace("COMMIT", commit)
             (folder / first.removeprefix("# ")).write_text(text, encoding="utf-8")
     shutil.copy(top / PROGRAM, folder / "program.cc")
+    with open(folder / "BUILD.bazel", "a", encoding="utf-8") as rules:
+        for name, library in LAYERS.items():
+            shutil.copy(top / f"docs/examples/{name}.cc", folder)
+            rules.write(f'\ncc_binary(name = "{name}", srcs = ["{name}.cc"], deps = ["@strata//:{library}"])\n')
 
 
 def main() -> None:
@@ -65,16 +71,20 @@ def main() -> None:
         bazel = [program, f"--output_base={work}/output"]
         # As the user's own: its ~/.bazelrc may have a disk cache.
         os.environ["HOME"] = os.path.expanduser(f"~{os.environ.get('USER', 'root')}")
+        # The strict environment lets the next run reuse what this one has built.
+        flags = ["--curses=no", "--nosandbox_debug", *flags, "--incompatible_strict_action_env"]
         try:
-            said = run(work / "program", *bazel, "run", "--curses=no", "--nosandbox_debug", *flags,
-                       # So that what one run has built is of use to the next.
-                       "--incompatible_strict_action_env", "//:program", "--", work / "data")
+            run(work / "program", *bazel, "build", *flags, "//:all")
+            said = run(work / "program", *bazel, "run", *flags, "//:program", "--", work / "data")
+            logged = run(work / "program", *bazel, "run", *flags, "//:journal", "--", work / "log", "first")
         finally:
             run(work / "program", *bazel, "shutdown")
             # Bazel's files are without write bits.
             run(work, "chmod", "-R", "u+w", "output")
     if "before   blue" not in said:
         sys.exit(f"the program printed {said!r}")
+    if logged != "1 first":
+        sys.exit(f"the journal printed {logged!r}")
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ add_compile_options(-Wall -Wextra -Wpedantic -Werror)
 include_directories(own)
 """
 OTHERS = {"lock.cc": "strata", "client.cc": "client", "member.cc": "member", "postgres.cc": "postgres",
-          "quickstart.c": "c"}
+          "quickstart.c": "c", "counter.cc": "raft", "journal.cc": "wal"}
 
 
 class CmakeTest(outside.Case):
@@ -48,7 +48,11 @@ class CmakeTest(outside.Case):
         self.assertIn("color=red\n", self.run_here("build/quickstart", "data"))
         urls = [f"http://127.0.0.1:{server.free_port()}" for _ in range(2)]
         self.assertIn("b reads blue\n", self.run_here("build/member", "members", *urls))
-        self.assertNotRegex(self.run_here("ldd", "build/client"), "protobuf|leveldb")
+        self.assertEqual("1 first\n", self.run_here("build/journal", "log", "first"))
+        counter = f"echo add 2 | build/counter count a a=127.0.0.1:{server.free_port()}"
+        self.assertEqual("2\n", self.run_here("sh", "-c", counter))
+        for name in "client", "counter", "journal":
+            self.assertNotRegex(self.run_here("ldd", f"build/{name}"), "protobuf|leveldb")
         self.assertEqual("", self.run_here("git", "-C", "build/_deps/strata-src", "status", "--short", "--ignored"))
 
 
