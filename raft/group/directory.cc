@@ -144,6 +144,8 @@ Status OpenLog(GroupDirectory* dir, const RaftGroupOptions& options,
     options.logger->Warn("cut off the torn end of the log",
                          {{"where", *dir->log.cut_tail}});
   }
+  // If this folder was lost, the missing snapshot is then reported as damage.
+  RETURN_IF_ERROR(dir->env->MakeDirs(dir->SnapPath()));
   return ReadSnapshot(dir, newest);
 }
 

@@ -78,6 +78,7 @@ std::string Gate::Obstacle() const {
   if (group_ != 0 || is_found_) return "";
   if (founders_ == 0)
     return "no peer has admitted this member; call AddMember at one of them";
+  std::string in_group;
   for (const auto& [name, address] : peers_) {
     if (name == name_) continue;
     const auto met = met_.find(IdOfName(name));
@@ -87,9 +88,15 @@ std::string Gate::Obstacle() const {
              " has not responded";
     if (met->second.group == 0 && met->second.founders != founders_)
       return "the founder " + who + " was started with other `peers` or `join`";
+    if (met->second.group != 0) in_group = who;
   }
-  return "the other founders have formed a group with another directory of \"" +
-         Printable(name_) + "\", or with other `peers`";
+  if (in_group.empty()) return "";
+  return "the founder " + in_group +
+         " already has a group, which was formed with other `peers` or with "
+         "another directory of \"" +
+         Printable(name_) +
+         "\". To be added to that group, this member needs `join`. If that "
+         "group was formed by mistake, empty the directories of its members";
 }
 
 Status Gate::LostDirectory() const {

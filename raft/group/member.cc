@@ -59,6 +59,14 @@ std::string GroupMember::UrlOf(const RaftGroupOptions& options,
   return (options.cert_file.empty() ? "http://" : "https://") + address;
 }
 
+Status GroupMember::AdviseToReplace(const Status& status) {
+  return status.WithMessage(
+      status.message() +
+      ". If this member's directory is damaged or an old copy, do not start it "
+      "again; remove the member from its group, and add one with a new name "
+      "and an empty directory");
+}
+
 GroupMember::GroupMember(GroupDirectory dir, const RaftGroupOptions& options,
                          StateMachine* machine, const World& world)
     : options_(options),
@@ -164,7 +172,8 @@ ReplicaOptions GroupMember::TakeReplicaOptions() {
       .incoming = GroupSnapshots::Incoming(),
       .full_batch = kFullBatch,
       .request_timeout = options_.request_timeout,
-      .times_out_behind_machine = false};
+      .times_out_behind_machine = false,
+      .syncs_idle_commit = true};
 }
 
 void GroupMember::Start() {
@@ -234,7 +243,8 @@ Status GroupMember::error() const {
 
 // Any thread.
 void GroupMember::Fail(const Status& status) {
-  SetError(status);
+  SetError(status.reason() == Reason::kLogContradicted ? AdviseToReplace(status)
+                                                       : status);
   applier_.Halt();
   if (has_failed_.exchange(true)) return;
   options_.logger->Error("the member of a Raft group has stopped",
@@ -381,7 +391,8 @@ void GroupMember::FollowRoster() {
       own.is_member() && own.address != given &&
       !std::exchange(has_warned_of_address_, true)) {
     options_.logger->Warn(
-        "the others dial this member at another address than `peers` has",
+        "the others dial this member at another address than `peers` has; if "
+        "theirs is wrong, remove this member, and add one with a new name",
         {{"dialed", own.address}, {"given", given}});
   }
   ClaimSeat();

@@ -58,6 +58,8 @@ class GroupMember final : private Machine {
   // The URL of a member's address.
   static std::string UrlOf(const RaftGroupOptions& options,
                            const std::string& address);
+  // Adds to an error of the data what the user can do about it.
+  static Status AdviseToReplace(const Status& status);
 
   // --- Any thread. The errors follow the rule of RaftGroup. ---
 
@@ -133,9 +135,11 @@ class GroupMember final : private Machine {
   void Release(uint64_t count, uint64_t bytes);
   // Stops adding newly proposed commands to the batch `commands`.
   void Close(const Commands* commands);
+  std::string CauseOfTimeout() const;
   Status Explain(const Status& why, bool may_take_effect) const;
   // On the node's loop.
   void ClaimSeat();
+  Status CheckReachable(const SeatChange& change) const;
   Status CheckRunning(const SeatChange& change) const;
   void WhenAllowed(const std::function<Status()>& check, Time deadline,
                    const Done& done);

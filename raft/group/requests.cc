@@ -45,6 +45,15 @@ Status QueueIsFull() {
 
 }  // namespace
 
+std::string GroupMember::CauseOfTimeout() const {
+  if (std::string obstacle = gate_.Obstacle(); !obstacle.empty())
+    return obstacle;
+  if (replica_->LogWaits() >= options_.election_timeout)
+    return "this member cannot write its log; its disk is full or hangs";
+  return "no majority of the voters has responded in time, or this member has "
+         "fallen behind";
+}
+
 // Rewrites an error of the Replica for the program, and keeps its Reason. The
 // Replica's errors have etcd's texts, and do not say whether the request may
 // still take effect.
@@ -61,11 +70,7 @@ Status GroupMember::Explain(const Status& why, bool may_take_effect) const {
     status = why.WithMessage("the new leader has not taken over in time");
   } else if (why.reason() == Reason::kTimedOut ||
              why.reason() == Reason::kTimedOutLeaderFailed) {
-    const std::string obstacle = gate_.Obstacle();
-    status = {Code::kUnavailable,
-              obstacle.empty()
-                  ? "no majority of the voters has responded in time"
-                  : obstacle,
+    status = {Code::kUnavailable, CauseOfTimeout(),
               may_take_effect ? Reason::kTimedOut : Reason::kNoLeader};
   }
   if (may_take_effect) {
@@ -189,18 +194,32 @@ void GroupMember::ClaimSeat() {
                                               claim, claim->payload.size()));
 }
 
+// Refuses the promotion of a learner that does not respond at its address. A
+// learner with a mistyped address seems to work, over the connections that it
+// dials itself. But it can never receive a snapshot.
+Status GroupMember::CheckReachable(const SeatChange& change) const {
+  const MemberId id = IdOfName(change.name);
+  const Seat& seat = roster_.Find(id);
+  if (change.kind != SeatChange::Kind::kPromote || id == self_ ||
+      seat.role != Seat::Role::kLearner ||
+      (world_.transport->Active(id) && world_.transport->Reaches(id) &&
+       !gate_.Refuses(id))) {
+    return Status::Ok();
+  }
+  return FailedPreconditionError(
+             "the member \"" + Printable(change.name) +
+             "\" does not respond at " + seat.address +
+             "; start it there with `join`. If that address is wrong, remove "
+             "the member, and add one with a new name")
+      .WithReason(Reason::kLearnerNotReady);
+}
+
 // Refuses a membership change after which the reachable voters would not be a
-// majority, and the promotion of a learner that is unreachable.
+// majority.
 Status GroupMember::CheckRunning(const SeatChange& change) const {
   const auto runs = [this](MemberId id) {
     return id == self_ || (world_.transport->Active(id) && !gate_.Refuses(id));
   };
-  if (change.kind == SeatChange::Kind::kPromote &&
-      !runs(IdOfName(change.name))) {
-    return FailedPreconditionError("the member \"" + Printable(change.name) +
-                                   "\" does not respond")
-        .WithReason(Reason::kLearnerNotReady);
-  }
   Roster changed = roster_;
   changed.Apply(change);
   const std::vector<MemberId> voters = changed.conf_state().voters;
@@ -240,6 +259,7 @@ void GroupMember::RunRetries() {
 void GroupMember::Change(const SeatChange& change, const Done& done) {
   if (const Status status = CheckOpen(); !status.ok()) return done(status);
   const auto check = [this, change] {
+    RETURN_IF_ERROR(CheckReachable(change));
     RETURN_IF_ERROR(roster_.Check(change));
     return CheckRunning(change);
   };

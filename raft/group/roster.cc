@@ -112,7 +112,10 @@ Status Roster::CheckNew(const SeatChange& change) const {
     ++members;
     if (seat.address != change.address) continue;
     return SeatError(Code::kAlreadyExists, seat.name,
-                     "has the address " + seat.address + "; remove it first",
+                     "has the address " + seat.address +
+                         (change.kind == SeatChange::Kind::kFound
+                              ? ", and so has \"" + Printable(change.name) + '"'
+                              : "; remove it first"),
                      Reason::kPeerUrlExists);
   }
   if (members < kMaxMembers) return Status::Ok();
@@ -139,8 +142,7 @@ Status Roster::Check(const SeatChange& change) const {
   }
   if (seat.incarnation != 0) return Status::Ok();
   return SeatError(Code::kFailedPrecondition, change.name,
-                   "has not received the state yet; start it with `join`, and "
-                   "try again",
+                   "has not received the state yet; try again",
                    Reason::kLearnerNotReady);
 }
 

@@ -179,13 +179,8 @@ Status RunningMember::Start(const std::string& directory,
   RunAndWait(apply_.get(), [&] {
     opened = GroupMember::Open(directory, options, machine, world);
   });
-  if (const Status& status = opened.status();
-      status.code() == Code::kDataLoss) {
-    return status.WithMessage(
-        status.message() +
-        ". To replace this member, remove it from its group, "
-        "and add one with a new name and an empty directory");
-  }
+  if (opened.status().code() == Code::kDataLoss)
+    return GroupMember::AdviseToReplace(opened.status());
   ASSIGN_OR_RETURN(member_, std::move(opened));
   is_running_ = true;
   transport_->Identify({.member = IdOfName(options.name),

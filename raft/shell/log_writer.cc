@@ -62,6 +62,19 @@ void LogWriter::Gather(LogBatch batch) {
   queue_.push_back(std::move(batch));
 }
 
+void LogWriter::SyncIdleCommit() {
+  {
+    const MutexLock lock(&mutex_);
+    if (waiting_since_ || queue_.empty()) return;
+    LogBatch& batch = queue_.back();
+    if (std::exchange(idle_, batch.sequence) != batch.sequence) return;
+    batch.must_sync = true;
+    waiting_since_ = options_.node->Now();
+    if (std::exchange(posted_, true)) return;
+  }
+  options_.log->Post([this] { Run(); });
+}
+
 Duration LogWriter::Waiting() const {
   const MutexLock lock(&mutex_);
   if (!waiting_since_) return Duration::zero();

@@ -78,6 +78,9 @@ class LogWriter {
 
   // Called on the node's loop.
   void Write(LogBatch batch);
+  // Syncs a commit index that has been queued since the previous call. Called
+  // on the node's loop.
+  void SyncIdleCommit();
   // Records that a `.snap` file covers the log, once all earlier batches are
   // durable, and releases old segments. `done` is called on the node's loop.
   void SnapshotTaken(const WalSnapshot& snapshot, LogIndex release,
@@ -119,6 +122,8 @@ class LogWriter {
   std::vector<LogBatch> queue_ GUARDED_BY(mutex_);
   bool posted_ GUARDED_BY(mutex_) = false;
   std::optional<Time> waiting_since_ GUARDED_BY(mutex_);
+  // The batch that the previous SyncIdleCommit found queued.
+  OutputSequence idle_ GUARDED_BY(mutex_) = {};
 };
 
 }  // namespace strata::raft

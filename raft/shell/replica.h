@@ -66,6 +66,8 @@ class Replica {
   // Stops the member permanently, as a failed sync would.
   void Fail(const Status& status);
   ReplicaStatus GetStatus() const { return shell_.status(); }
+  // How long the oldest write that is not yet durable has waited for the disk.
+  Duration LogWaits() const { return shell_.LogWaits(); }
   // Fails the waiting requests, and finishes the log's writes. It blocks, so do
   // not call it on one of the loops.
   void Stop();

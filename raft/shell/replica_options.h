@@ -56,6 +56,10 @@ struct ReplicaOptions {
   // If false, a request that was committed before its deadline does not time
   // out while it waits for a slow machine to apply it.
   bool times_out_behind_machine = true;
+  // If true, the commit index is synced within two ticks of the last write. A
+  // machine that is rebuilt from the log needs that: after a crash, a member
+  // without a quorum applies only the entries that this index covers.
+  bool syncs_idle_commit = false;
 
   // The election timeout in ticks, of which there is one per heartbeat.
   uint32_t election_ticks() const {

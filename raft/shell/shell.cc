@@ -347,6 +347,7 @@ void Shell::OnTick() {
     const Status belongs = world_.guard->Tick(&raft_);
     if (!belongs.ok()) return Fail(belongs);
   }
+  if (options_.syncs_idle_commit) writer_.SyncIdleCommit();
   snapshots_.ReportFailures();
   snapshots_.FollowProgress(std::max(releasable_, log_.FirstInMemory() - 1));
   releasable_ =

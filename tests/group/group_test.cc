@@ -382,6 +382,40 @@ TEST_F(GroupTest, AMemberWarnsIfItHasMoved) {
   EXPECT_EQ(processes_.at("a").logger.Count("at another address"), 1);
 }
 
+TEST_F(GroupTest, AMemberWithAMistypedAddressIsNotPromoted) {
+  options_.request_timeout = 3s;
+  Found({"a"});
+  const std::string mistyped = NewAddress();
+  ASSERT_EQ(At("a")->AddMember("b", mistyped), Status::Ok());
+  options_.peers["b"] = NewAddress();
+  Start("b", /*joins=*/true);
+  EXPECT_THAT(At("a")->PromoteMember("b").message(),
+              HasSubstr("does not respond at " + mistyped));
+}
+
+TEST_F(GroupTest, AFounderThatListsOnlyItselfIsNamed) {
+  options_.request_timeout = 200ms;
+  Found({"b"});
+  options_.peers["a"] = NewAddress();
+  Start("a");
+  EXPECT_TRUE(Eventually([&] {
+    return At("a")->ReadBarrier().message().find(
+               "\"b\" at " + options_.peers["b"] + " already has a group") !=
+           std::string::npos;
+  }));
+}
+
+TEST_F(GroupTest, ATimeoutNamesTheFullDiskOfItsMember) {
+  FakeEnv disk;
+  options_.env = &disk;
+  options_.request_timeout = 2s;
+  Found({"a"});
+  disk.SetCapacity(disk.UsedBytes());
+  EXPECT_THAT(At("a")->Propose(std::string(1 << 20, 'a')).ToString(),
+              HasSubstr("its disk is full"));
+  processes_.clear();
+}
+
 TEST_F(GroupTest, AFollowerForwardsMoreThanTheTransportQueues) {
   options_.snapshot_bytes = 1 << 30;
   Found({"a", "b"});

@@ -53,6 +53,7 @@ class GroupRun {
       Supervise();
     }
     if (truth_.acknowledged == 0) truth_.Violate("nothing was acknowledged");
+    if (truth_.violation.empty()) RestartSoleSurvivor();
     return truth_.violation;
   }
 
@@ -231,6 +232,21 @@ class GroupRun {
     peers_.erase(leaving_->name());
     std::erase(current_, std::exchange(leaving_, nullptr));
     ++replacements_;
+  }
+
+  // All members of the idle group lose power, and one starts again. Without a
+  // quorum it must still rebuild its state, from which a user founds a new
+  // group.
+  void RestartSoleSurvivor() {
+    const size_t applied = truth_.order.size();
+    world_.RunFor(seconds(2));
+    GroupHost* const survivor = AnyHost();
+    if (survivor->disk()->powered_off()) return;
+    for (GroupHost* const host : current_) host->Crash(PowerLoss::Everything());
+    if (!survivor->Start(random_.Next()).ok()) return;  // a pending power loss
+    world_.RunFor(seconds(2));
+    if (!survivor->disk()->powered_off() && survivor->ledger().size() < applied)
+      truth_.Violate("a sole survivor lacks commands that it had applied");
   }
 
   bool HasConverged() const {
