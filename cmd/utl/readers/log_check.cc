@@ -99,11 +99,15 @@ StatusOr<LogReport> CheckLog(const Context& context,
   } else {
     RETURN_IF_ERROR(walked);
   }
+  // The damage may hide the record that OldestStart looks for.
+  if (!report.whole()) return report;
   ASSIGN_OR_RETURN(const auto names, wal::ListSegments(context.env, directory));
   const auto run = wal::NewestRun(names);
   const auto start = OldestStart(directory, run.front(), report);
-  if (!start.ok()) report.faults.push_back(start.status());
-  if (!report.whole()) return report;
+  if (!start.ok()) {
+    report.faults.push_back(start.status());
+    return report;
+  }
   ASSIGN_OR_RETURN(auto segments, OpenLog(context.env, directory, run));
   auto image = wal::ReadLog(std::move(segments), *start, applied,
                             WalOptions{}.max_batch_bytes);
