@@ -295,6 +295,27 @@ class TransferTest(unittest.TestCase):
             self.utl(store, "revert", revisions["tea"][1], "-y")
             self.assertEqual(self.utl(store, "get", "tea"), "tea\n2\n")
 
+    def test_the_purge_of_a_key_with_a_gap_leaves_the_past_of_the_others(self) -> None:
+        for count, purged in (3, ["1"]), (3, ["2"]), (200, [f"{number:03}" for number in range(100, 110)]):
+            names = [f"gap/{number:0{len(purged[0])}}" for number in range(count)]
+            deleted = [f"gap/{number}" for number in purged if number != "2"]
+            changes = [*((key, op) for key in ("cake", "tea") for op in ("insert", "update")),
+                       *((key, "update") for key in names), *((key, "delete") for key in deleted), ("jam", "insert")]
+            store = self.load(HEADER + "".join(f"{key},{at},{1700000000 + at},bob,{op}\n"
+                                               for at, (key, op) in enumerate(changes)))
+            self.utl(store, "keep", "set", "--all", "--age=forever")
+            for number in purged:
+                self.utl(store, "purge", f"gap/{number}", "-y")
+            self.utl(store, "check")
+            self.assertEqual(self.utl(store, "get", "jam", "--at", "@1700000002"), "")
+            self.assertEqual(self.utl(store, "get", "--prefix", "cake", "--at", "@1700000000"), "cake\n0\n")
+            self.utl(store, "revert", 5, "-y")
+            for key in set(names) - set(deleted):
+                if key.endswith(("0", "2")):
+                    self.assertEqual(run(STRATAUTL, "db", "get", key, "--at", "@1700000000", store).returncode, 1, key)
+            stored = (store / "member/snap/db").read_bytes()
+            self.assertEqual([], [key for key in deleted if key.encode() in stored])
+
     def test_the_shapes_of_mariadb(self) -> None:
         rows = self.rows(self.load("key\tvalue\ttime\tauthor\tdeleted\na\t1\t1700000000\tNULL\tNULL\n"))
         self.assertEqual(rows, [{"revision": 2, "time": "2023-11-14T22:13:20.000000Z", "key": "a", "value": "1"}])

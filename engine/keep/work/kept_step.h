@@ -120,6 +120,8 @@ class KeptStep {
   // Whether one of `sweeps_` is a purge that removes the changes of `key` at
   // `revision`.
   bool Purges(std::string_view key, Revision revision) const;
+  Status PurgeLosses(const keep::Sweep& purge);
+  StatusOr<bool> MayHaveKey(const KeyBounds& span, Revision revision);
   Status CheckBuffer();
   Status RemoveAged();
 

@@ -79,8 +79,7 @@ StatusOr<Batch> KeptStep::RunSweep(const keep::Sweep& sweep) {
     at_ = {.sweep = sweeps_.back().id,
            .phase = defers ? Phase::kJournal : Phase::kVersions};
     for (const keep::Sweep& each : sweeps_) {
-      if (IsPurge(each))
-        keep::ForgetNames(each.keys, plan_.policy, &progress_.losses);
+      if (IsPurge(each)) RETURN_IF_ERROR(PurgeLosses(each));
     }
   }
   ASSIGN_OR_RETURN(const bool done, Sweep(sweep));
@@ -91,6 +90,42 @@ StatusOr<Batch> KeptStep::RunSweep(const keep::Sweep& sweep) {
     progress_.swept = std::exchange(at_, {}).sweep;
   }
   return batch;
+}
+
+// Removes the names of purged keys from the list of losses, and leaves the past
+// of other keys as readable as it can. A purged key without a current value
+// seems never to have existed, so a loss of only such keys is dropped. A key
+// with a current value keeps its name in the store, so its own loss stays.
+Status KeptStep::PurgeLosses(const keep::Sweep& purge) {
+  std::vector<keep::Loss> left;
+  std::set<std::string> survivors;
+  for (const keep::Loss& loss : progress_.losses) {
+    if (loss.keys.Within(purge.keys) == loss.keys) {
+      ASSIGN_OR_RETURN(const bool has_key, MayHaveKey(loss.keys, purge.until));
+      if (!has_key && loss.until.revision <= purge.until) continue;
+      if (has_key && loss.keys == KeyBounds::OfKey(loss.keys.begin))
+        survivors.insert(loss.keys.begin);
+    }
+    left.push_back(loss);
+  }
+  const auto is_public = [&](const keep::Loss& loss) {
+    return survivors.contains(loss.keys.begin);
+  };
+  keep::ForgetNames(purge.keys, plan_.policy, is_public, &left);
+  progress_.losses = std::move(left);
+  return Status::Ok();
+}
+
+// Returns false only if no key in `span` had a value at `revision`. To bound
+// its work, it returns true after many deleted keys.
+StatusOr<bool> KeptStep::MayHaveKey(const KeyBounds& span, Revision revision) {
+  constexpr size_t kKeysMax = 1024;
+  ASSIGN_OR_RETURN(const auto keys, rows_.Keys(span, Revision(), kKeysMax));
+  for (const std::string& key : keys) {
+    ASSIGN_OR_RETURN(const auto record, rows_.RecordAt(key, revision));
+    if (record) return true;
+  }
+  return keys.size() == kKeysMax;
 }
 
 // The removal of versions is deferred only if they have aged out, for all keys
@@ -166,8 +201,11 @@ Status KeptStep::CheckBuffer() {
   ASSIGN_OR_RETURN(const bool done, WalkRows(std::string(1, keep::kBufferedRow),
                                              &progress_.resume, check));
   if (!done) return Status::Ok();
-  if (progress_.purges != plan_.policy.purges)
-    keep::ForgetNames({}, plan_.policy, &progress_.losses);
+  if (progress_.purges != plan_.policy.purges) {
+    keep::ForgetNames(
+        {}, plan_.policy, [](const keep::Loss&) { return false; },
+        &progress_.losses);
+  }
   progress_.resume.clear();
   progress_.unchecked = false;
   return Status::Ok();
