@@ -122,10 +122,12 @@ StatusOr<Revision> StretchCache::RevisionAt(Timestamp time) {
 // Reads the changes of one stretch after another.
 class LineageChanges final : public ChangeSource {
  public:
-  LineageChanges(StretchCache* cache, const ChangesOptions& options)
+  LineageChanges(StretchCache* cache, const ChangesOptions& options,
+                 bool skip_gaps)
       : cache_(*cache),
         keys_(KeyBounds::Of(options)),
         prev_kv_(options.prev_kv),
+        skip_gaps_(skip_gaps),
         rest_{options.after, options.until} {}
 
   StatusOr<std::vector<WatchedChange>> Read() override {
@@ -172,6 +174,11 @@ class LineageChanges final : public ChangeSource {
       rest_.after = store->floor();
       return Status::Ok();
     }
+    // Only the store knows which changes remain of a key that has lost some.
+    if (changes.status().reason() == Reason::kCompacted && skip_gaps_) {
+      options.skip_gaps = true;
+      changes = store->Changes(options);
+    }
     ASSIGN_OR_RETURN(current_, std::move(changes));
     rest_.after = options.until;
     return Status::Ok();
@@ -180,6 +187,7 @@ class LineageChanges final : public ChangeSource {
   StretchCache& cache_;
   const KeyBounds keys_;
   const bool prev_kv_;
+  const bool skip_gaps_;
   api::RevisionSpan rest_;  // after those of current_
   std::unique_ptr<ChangeSource> current_;
 };
@@ -219,9 +227,10 @@ class ArchiveDb final : public Db {
     return store->History(key, options);
   }
   ChangeIterator Changes(const ChangesOptions& options) override {
-    const auto read = [this](const ChangesOptions& plain) {
-      return ChangeIterator(std::make_unique<LineageChanges>(&cache_, plain),
-                            plain.until);
+    const auto read = [this,
+                       skips = options.skip_gaps](const ChangesOptions& plain) {
+      return ChangeIterator(
+          std::make_unique<LineageChanges>(&cache_, plain, skips), plain.until);
     };
     return api::Iterate(api::EmulateChanges({this, alive_}, read,
                                             api::ChangeQuery::Of(options)));

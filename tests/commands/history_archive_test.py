@@ -162,6 +162,23 @@ class FromArchive(unittest.TestCase):
         self.assertEqual(self.values(), ["1", "skipped"])
         self.assertEqual(self.values(f"--timeline {tool.timelines()[0]}"), [])
 
+    def test_a_key_with_a_gap_has_the_changes_that_it_has_on_the_server(self) -> None:
+        table = self.archive.root / "audit.csv"
+        table.write_text("key,value,time,op\ncake,6,1700000000,insert\nc/milk,3,1700000001,update\n"
+                         "c/milk,4,1700000002,update\n")
+        self.assertEqual(run(STRATAUTL, "db", "import", "--history", table, self.archive.root / "data").returncode, 0)
+        self.serve()
+        self.write("put k good", "put k bad")
+        self.assertEqual(self.values(), ["bad", "good", "4", "3", "6"])
+        self.member.stop()
+        harness.Tool(STRATAUTL, self.archive).archive(
+            "restore", f"--data-dir={self.archive.root / 'restored'}", "--to-revision=5",
+            f"--initial-cluster=default={server.ADVERTISED_PEER}",
+            f"--initial-advertise-peer-urls={server.ADVERTISED_PEER}")
+        self.serve("restored")
+        self.write("del --prefix c/", "purge --prefix c/ -y", "put k last")
+        self.assertEqual(self.values(), ["last", "good", "6"])
+
     def test_what_the_archive_lacks_is_reported(self) -> None:
         with server.Server(STRATAD, self.archive.root / "data", level="3.5") as self.member:
             for line in ("put k 2", "put k 3", "put k 4", "compaction 3"):
