@@ -77,6 +77,15 @@ class SharedTest(unittest.TestCase):
         cluster.wait("the writer", lambda: os.path.exists(self.path + "/ready"), PATIENCE)
         return writer
 
+    def test_a_read_reports_a_damaged_index_file(self) -> None:
+        with strata.open(self.path) as db:
+            db.load((b"%04d" % number, b"<value %04d>" % number) for number in range(2000))
+        file, = pathlib.Path(self.path).glob("member/index/*.index")
+        file.write_bytes(file.read_bytes().replace(b"<value 1000>", b"<VALUE 1000>"))
+        with self.assertLogs("strata", "WARNING") as logged:
+            self.assertEqual(b"<value 1000>", self.open().get(b"1000").value)
+            cluster.wait("the warning", lambda: any(file.name in line for line in logged.output), PATIENCE)
+
     def test_processes_that_start_together_lose_no_update(self) -> None:
         for process in [self.start(count, self.path, method=method) for method in ["fork"] * 4 + ["spawn"] * 2]:
             self.finish(process)
