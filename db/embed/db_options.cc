@@ -1,6 +1,7 @@
 #include "db/embed/db_options.h"
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <cmath>
 #include <cstdint>
@@ -54,6 +55,15 @@ Status CheckBtreeOptions(const BtreeOptions& btree) {
                               "btree.mmap_populate"));
   return RequireEnum(btree.freelist_type, FreelistType::kMap,
                      "btree.freelist_type");
+}
+
+Status CheckPageSize(const DbOptions& options) {
+  const uint32_t size = options.btree.page_size;
+  return Require(
+      options.backend != BackendKind::kBtree || size == 0 ||
+          (std::has_single_bit(size) && size >= 1024 && size <= 65536),
+      "btree.page_size",
+      "a power of two from 1024 to 65536, and not " + std::to_string(size));
 }
 
 Status CheckReplicationOptions(const DbOptions& options) {
@@ -222,9 +232,10 @@ Status CheckExistence(Env* env, const server::NodeOptions& node,
     return InvalidArgumentError(node.data_dir +
                                 " is a file, but a store is a directory");
   }
-  if (options.create_if_missing && !options.error_if_exists) {
+  // An existing store has a page size already, and ignores the option.
+  const Status page_size = CheckPageSize(options);
+  if (options.create_if_missing && !options.error_if_exists && page_size.ok())
     return Status::Ok();
-  }
   ASSIGN_OR_RETURN(const bool exists, HasStore(env, server::DataPaths(node)));
   if (exists && options.error_if_exists) {
     return Status(Code::kAlreadyExists,
@@ -232,7 +243,8 @@ Status CheckExistence(Env* env, const server::NodeOptions& node,
                       " already holds a store, and DbOptions::error_if_exists "
                       "is set; choose another directory");
   }
-  if (exists || options.create_if_missing) return Status::Ok();
+  if (exists) return Status::Ok();
+  if (options.create_if_missing) return page_size;
   return NotFoundError(node.data_dir +
                        " holds no store; check the path, or set "
                        "DbOptions::create_if_missing");

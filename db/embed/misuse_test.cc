@@ -82,6 +82,7 @@ TEST(MisuseTest, AnInvalidOptionIsNamedAndNothingIsCreated) {
       {"backend", [](DbOptions* o) { o->backend = BackendKind{9}; }},
       {"read_only", [](DbOptions* o) { o->btree.read_only = true; }},
       {"fill_fraction", [](DbOptions* o) { o->btree.fill_fraction = NAN; }},
+      {"page_size", [](DbOptions* o) { o->btree.page_size = 16000; }},
       {"initial_mmap_bytes",
        [](DbOptions* o) { o->btree.initial_mmap_bytes = UINT64_MAX; }},
       {"free_fraction", [](DbOptions* o) { o->shrink.free_fraction = NAN; }},
