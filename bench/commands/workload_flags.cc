@@ -117,8 +117,8 @@ void WorkloadFlags::AddTo(line::Flags* flags) {
   DriveOptions& drive = options.drive;
   flags->Group("Method");
   flags->Add("duration", &drive.duration,
-             "The measured time of a round; with --data, the limit for a row "
-             "of repeated reads or synced puts");
+             "The measured time of a round; with `run --data`, the limit for a "
+             "row of repeated reads or synced puts");
   flags->Add("warm-up", &drive.warm_up, "The unmeasured time before it");
   flags->Add("rounds", &options.rounds,
              "Rounds of each workload on each target");

@@ -102,8 +102,9 @@ Revision HistoryAge::OldestToKeep(int64_t wall_now) {
   if (const auto gap = jumps_.GapAfter(*store_, keep, age_)) {
     logger_->Warn(
         "the clock has jumped ahead, or the store was unused, for longer than "
-        "the retention, so all earlier history is about to be compacted; if "
-        "the clock is wrong, correct it and restore a backup",
+        "the retention, so all earlier history is about to be compacted, "
+        "except what rules keep; if the clock is wrong, correct it and restore "
+        "a backup",
         {{"gap", DurationText(*gap)}, {"revision", keep.value()}});
   }
   return keep;

@@ -1,7 +1,7 @@
 """What release 1.4.0 stored opens whole: format8_test.py STRATAD STRATACTL STRATAUTL COUNTER JOURNAL TARBALL
 
-COUNTER and JOURNAL are the programs of docs/examples. That release wrote the tarball, which must never be written again.
-It has:
+COUNTER and JOURNAL are the programs of docs/examples. That release wrote the tarball, which must never be written
+again. It has:
 
     ordered        a compressed store whose index files hold its values; it was shared, and ends in a kill -9
     clock          a store whose clock stepped back between two kept changes, in revisions that are compacted

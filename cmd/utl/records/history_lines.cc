@@ -311,7 +311,8 @@ StatusOr<int64_t> HistoryReader::MicrosOf(const text::DataRow::Field& time) {
   if (micros && engine::Stamp{*micros}.known()) return *micros;
   return InvalidArgumentError(
       "the field " + QuotedShort(time.name) + " is " + QuotedShort(word) +
-      ", and not a time such as 2026-03-01T14:00:05Z or 1772370000");
+      ", and not a time since 1970, such as 2026-03-01T14:00:05Z or "
+      "1772370000");
 }
 
 // Fails if the table lacks the field for the author or for deletions, but has a
