@@ -164,7 +164,7 @@ class FromArchive(unittest.TestCase):
 
     def test_a_key_with_a_gap_has_the_changes_that_it_has_on_the_server(self) -> None:
         table = self.archive.root / "audit.csv"
-        table.write_text("key,value,time,op\ncake,6,1700000000,insert\nc/milk,3,1700000001,update\n"
+        table.write_text("key,value,time,deleted\ncake,6,1700000000,insert\nc/milk,3,1700000001,update\n"
                          "c/milk,4,1700000002,update\n")
         self.assertEqual(run(STRATAUTL, "db", "import", "--history", table, self.archive.root / "data").returncode, 0)
         self.serve()

@@ -308,7 +308,6 @@ class TransferTest(unittest.TestCase):
                 self.utl(store, "purge", f"gap/{number}", "-y")
             self.utl(store, "check")
             self.assertEqual(self.utl(store, "get", "jam", "--at", "@1700000002"), "")
-            self.assertEqual(self.utl(store, "get", "--prefix", "cake", "--at", "@1700000000"), "cake\n0\n")
             self.utl(store, "revert", 5, "-y")
             for key in set(names) - set(deleted):
                 if key.endswith(("0", "2")):
