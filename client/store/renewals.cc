@@ -20,6 +20,7 @@ constexpr Duration kConnectionWait = std::chrono::seconds(1);
 // A member that is silent for this long may hang, so another one is tried. The
 // wait doubles each time, in case the whole cluster is slow.
 constexpr Duration kSilenceMax = std::chrono::seconds(2);
+constexpr Duration kSilenceMin = std::chrono::milliseconds(500);
 
 // For the first renewal of a LeaseKeeper, which does not know the TTL yet.
 constexpr Duration kFirstRenewalTimeout = std::chrono::seconds(5);
@@ -30,7 +31,9 @@ constexpr int64_t kTtlSecondsMax = int64_t{100} * 365 * 24 * 3600;
 }  // namespace
 
 Renewals::Renewals(Channel* channel)
-    : loop_(channel->loop()), opener_(channel, [this] { Send(); }) {}
+    : channel_(channel),
+      loop_(channel->loop()),
+      opener_(channel, [this] { Send(); }) {}
 
 Renewals::~Renewals() {
   stream_ = nullptr;
@@ -46,6 +49,7 @@ void Renewals::Renew(LeaseId lease, Duration timeout, Done done) {
   Caller& caller = pending_[lease].callers[number];
   caller.done = std::move(done);
   if (timeout > Duration::zero()) {
+    caller.deadline = loop_->Now() + timeout;
     caller.timer =
         loop_->After(timeout, [this, lease, number] { Expire(lease, number); });
   }
@@ -88,10 +92,25 @@ void Renewals::Send() {
   }
 }
 
+// A second silent member must not use up all of a caller's remaining time, if
+// there are others to try. Say a lease of 5 s is renewed after 1.7 s, while the
+// leader hangs. The first member waits for the election, and is given up at
+// 3.7 s. If the second is that leader, a third gets the last 0.7 s.
+Duration Renewals::Patience() const {
+  const Duration usual = kSilenceMax * (1 << silences_);
+  const auto& callers = pending_.at(sent_.front()).callers;
+  if (silences_ == 0 || callers.empty() || channel_->endpoints().size() < 2)
+    return usual;
+  const Time now = loop_->Now();
+  const Time deadline = callers.begin()->second.deadline;
+  return deadline > now + usual ? usual
+                                : std::max((deadline - now) / 2, kSilenceMin);
+}
+
 void Renewals::AwaitResponse() {
   loop_->Cancel(std::exchange(silence_, 0));
   if (sent_.empty()) return;
-  silence_ = loop_->After(kSilenceMax * (1 << silences_), [this] {
+  silence_ = loop_->After(Patience(), [this] {
     silences_ = std::min(silences_ + 1, 8);
     OnEnd(UnavailableError("the member does not respond"));
   });

@@ -43,6 +43,7 @@ class Renewals {
  private:
   struct Caller {
     Loop::TimerId timer = 0;
+    Time deadline = Time::max();
     Done done = nullptr;
   };
   struct Pending {
@@ -53,6 +54,8 @@ class Renewals {
 
   void SendSoon();
   void Send();
+  // How long the stream may stay silent. REQUIRES: a request is in flight
+  Duration Patience() const;
   // Restarts the timer that gives the stream up, if a request is in flight.
   void AwaitResponse();
   void OnMessage(std::string_view response);
@@ -62,6 +65,7 @@ class Renewals {
   void Finish(LeaseId lease, uint64_t last,
               const StatusOr<std::string>& result);
 
+  const Channel* const channel_;
   Loop* const loop_;
   std::map<LeaseId, Pending> pending_;
   std::deque<LeaseId> due_;   // to be sent, unless in flight

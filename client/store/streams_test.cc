@@ -449,6 +449,16 @@ TEST_F(RenewalsTest, ASilentStreamIsReplacedAfterAGrowingWait) {
   EXPECT_TRUE(last().open);
 }
 
+TEST_F(RenewalsTest, AShortLeaseOutlastsTwoSilentMembers) {
+  endpoints_ = {"follower", "hanging leader", "next leader"};
+  const LeaseKeeper keeper(this, LeaseId(7), Log(7));
+  Wait();
+  Respond(7, /*ttl=*/5);
+  ASSERT_TRUE(world_.RunUntil([&] { return peers_.size() == 3; }, seconds(9)));
+  Respond(7, /*ttl=*/5);
+  EXPECT_EQ(Seen(), (Lines{"7 5s", "7 5s"}));
+}
+
 TEST_F(RenewalsTest, AKeeperRenewsEachThirdOfTheTtlUntilTheLeaseIsGone) {
   const LeaseKeeper keeper(this, LeaseId(7), Log(7));
   Wait();
