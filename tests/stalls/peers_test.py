@@ -3,6 +3,7 @@
 Runs in a private network, whose DNS server is the test's.
 """
 import json
+import os
 import pathlib
 import socket
 import sys
@@ -62,6 +63,14 @@ class StalledOthers(stalls.Case):
 
 
 class PausesAndRestarts(stalls.Case):
+    def test_a_program_that_runs_under_a_lost_lock_gets_a_warning(self):
+        member = self.single()
+        fifo = self.root / "fifo"
+        os.mkfifo(fifo)
+        output = self.background([member.endpoint], "lock", "--ttl=3", "name", "cat", str(fifo))
+        with open(fifo, "w"), stalls.frozen(member):
+            member.wait("the warning", lambda: "the lock is lost" in output.read_text(), stalls.PATIENCE_S)
+
     def test_a_lease_outlasts_a_pause_of_all_members(self):
         some = self.three()
         member = some.members[0]

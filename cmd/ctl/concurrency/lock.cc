@@ -1,4 +1,6 @@
+#include <future>
 #include <memory>
+#include <ostream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +13,29 @@
 namespace strata::ctl {
 namespace {
 
+// As with etcdctl, the program keeps running if the lock is lost, because it
+// may be unsafe to interrupt.
+line::Outcome RunUnderLock(const Context& context, Session* session,
+                           const std::vector<std::string>& program,
+                           int64_t revision) {
+  std::future<line::Outcome> ran = std::async(std::launch::async, [&] {
+    line::Outcome outcome =
+        RunProgram(program, {{"ETCD_LOCK_KEY", session->key()},
+                             {"ETCD_LOCK_REV", std::to_string(revision)}});
+    session->ReportProgramEnded();
+    return outcome;
+  });
+  for (;;) {
+    const SessionEvent::What what = session->Next().what;
+    if (what == SessionEvent::What::kProgramEnded) return ran.get();
+    if (what != SessionEvent::What::kLeaseLost) continue;
+    *context.err << "Warning: the lock is lost, because its lease has ended or "
+                    "could not be renewed. The program is still running, and "
+                    "another one may get the lock."
+                 << std::endl;
+  }
+}
+
 line::Outcome Lock(Context& context, int64_t ttl_seconds) {
   if (context.arguments.empty()) {
     return line::Outcome::BadArguments(
@@ -21,11 +46,8 @@ line::Outcome Lock(Context& context, int64_t ttl_seconds) {
   Session session(&context, context.arguments[0]);
   RETURN_IF_ERROR(session.Enter("", ttl_seconds));
   ASSIGN_OR_RETURN(const auto held, session.WaitForTurn());
-  if (!program.empty()) {
-    const std::string revision = std::to_string(held.header().revision());
-    return RunProgram(program, {{"ETCD_LOCK_KEY", session.key()},
-                                {"ETCD_LOCK_REV", revision}});
-  }
+  if (!program.empty())
+    return RunUnderLock(context, &session, program, held.header().revision());
   RETURN_IF_ERROR(context.output->Get(held));
   context.out->flush();
   if (session.Next().what == SessionEvent::What::kInterrupt) return {};
@@ -44,7 +66,9 @@ void AddLock(Command* root) {
   lock->notes =
       "Exits with the program's exit status. The program gets the lock's key "
       "in\n"
-      "ETCD_LOCK_KEY, and a revision at which it was held in ETCD_LOCK_REV.\n\n"
+      "ETCD_LOCK_KEY, and a revision at which it was held in ETCD_LOCK_REV.\n"
+      "If the cluster cannot be reached for the TTL, the lock is lost. The\n"
+      "command then prints a warning, but does not stop the program.\n\n"
       "Example\n"
       "  lock backups -- rsync -a /srv backup:";
   lock->run = [ttl_seconds](Context& context) {

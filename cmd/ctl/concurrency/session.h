@@ -22,6 +22,7 @@ struct SessionEvent {
   enum class What {
     kInterrupt,  // a signal requests the exit
     kLeaseLost,
+    kProgramEnded,
     kWatch,
   } what;
   etcdserverpb::WatchResponse watched = {};
@@ -57,6 +58,10 @@ class Session {
   Status Watch(const etcdserverpb::WatchCreateRequest& request);
   void EndWatch();
   SessionEvent Next();
+  // Makes Next return kProgramEnded. Any thread.
+  void ReportProgramEnded() {
+    events_.Push({.what = SessionEvent::What::kProgramEnded});
+  }
 
   const LockQueue& queue() const { return queue_; }
   const std::string& key() const { return key_; }
