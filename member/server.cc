@@ -46,6 +46,8 @@ namespace {
 
 // Calls that have not ended this long after Stop are cut off.
 constexpr Duration kGrace = std::chrono::seconds(10);
+// Service::Drain takes longer than this only if the archive's disk hangs.
+constexpr Duration kArchiveDrainTime = std::chrono::seconds(11);
 // A stop waits this long for watchers to take their progress notifications.
 constexpr Duration kLastProgressTime = std::chrono::seconds(1);
 // A thread that syncs large files counts as stalled only after this long,
@@ -204,6 +206,7 @@ class RunningServer final : public Server {
   QuorumDeps Quorum() const;
   void ReportReady() const;
   void StopClients();
+  void DrainArchive();
 
   const ServerOptions options_;
   ServerHooks hooks_;
@@ -563,13 +566,35 @@ void RunningServer::StopClients() {
   more_workers_.clear();
 }
 
+// The leader uploads the archive, so it stays the leader while it drains that.
+// But if the drain hangs, the process is ended before the node can transfer its
+// leadership, and the others' writes would wait for an election.
+void RunningServer::DrainArchive() {
+  if (watchdog_ == nullptr) return archive_->Drain();
+  const auto hand_over =
+      [this, members = node_->membership().members](const auto& followers) {
+        const server::FollowerState* best = nullptr;
+        for (const server::FollowerState& follower : followers) {
+          const auto member = members.find(follower.id);
+          if (member == members.end() || member->second.is_learner) continue;
+          if (best == nullptr || follower.match > best->match) best = &follower;
+        }
+        if (best != nullptr) node_->MoveLeader(best->id, [](const Status&) {});
+      };
+  const Loop::TimerId timer = watchdog_->After(
+      kArchiveDrainTime,
+      [this, hand_over] { node_->DescribeFollowers(hand_over); });
+  archive_->Drain();
+  watchdog_->Cancel(timer);
+}
+
 Status RunningServer::Stop() {
   if (node_ == nullptr) return Status::Ok();
   if (rejoin_) rejoin_->Detach();
   if (link_ != nullptr) link_->stopped = server::rejoin::DescribeNode(*node_);
   StopClients();
   if (announced_ && hooks_.on_close != nullptr) hooks_.on_close();
-  if (archive_ != nullptr) archive_->Drain();
+  if (archive_ != nullptr) DrainArchive();
   Status stopped = node_->Stop();
   if (peers_ != nullptr) peers_->Shutdown();
   if (archive_ != nullptr) archive_->Stop();

@@ -35,6 +35,22 @@ class StalledFiles(stalls.Case):
         member.start(stalls.PATIENCE_S)
         self.assertEqual(member.must("get", "k49", "--print-value-only"), "v\n")
 
+    def test_a_leader_that_waits_for_its_archive_gives_up_its_role_before_it_exits(self):
+        archive = self.root / "backup"
+        archive.mkdir()
+        some = self.three(f"--archive-url=file://{archive}")
+        leader = some.leader()
+        with self.disk.stalled(archive):
+            self.write(leader)
+            self.await_log(leader, '"thread":"archive')
+            leader = some.leader()
+            follower = some.follower()
+            before = follower.ask("maintenance/status", {})["leader"]
+            leader.process.terminate()
+            follower.wait("a new leader", lambda: follower.ask("maintenance/status", {}).get("leader", before) != before,
+                          stalls.PATIENCE_S)
+            self.assertIsNone(leader.process.poll(), "the others have waited for an election")
+
     def test_the_keys_of_tokens(self):
         secret = self.root / "jwt.key"
         secret.write_text("s" * 64)
