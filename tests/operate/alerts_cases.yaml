@@ -64,6 +64,19 @@ tests:
           - exp_labels: {severity: critical, job: strata, instance: a}
             exp_annotations: {summary: a of strata has no leader.}
 
+  - name: a disk hangs for a moment, and later for long
+    interval: 1m
+    input_series:
+      - {series: 'etcd_server_healthchecks_total{job="strata", instance="a", name="progress", status="error"}',
+         values: '0x3 1x6 7+6x8'}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: StrataMemberStuck, exp_alerts: []}
+      - eval_time: 17m
+        alertname: StrataMemberStuck
+        exp_alerts:
+          - exp_labels: {severity: critical, job: strata, instance: a}
+            exp_annotations: {summary: 'A thread of a makes no progress, probably because a disk hangs.'}
+
   - name: the leader changes once, and then every other minute
     interval: 1m
     input_series:

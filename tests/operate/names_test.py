@@ -49,6 +49,8 @@ def main() -> int:
               "dashboard.json": asked.metrics("\n".join(asked.panels())) - SOMETIMES}
     with cluster.Cluster([stratad] * 3, flags=["--metrics=extensive"]) as some:
         some.leader().must("put", "a", "b")
+        for member in some.members:
+            member.page("/readyz")  # its checks have metrics only once they have run
         found = missing(wanted, some.members)
         # The check finds a name that is not there.
         if len(missing({"a test": {"etcd_of_no_release"}}, some.members)) != 3:

@@ -30,6 +30,16 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.job }} has no leader.'
 
+      # The counter grows only while something probes /readyz.
+      - alert: StrataMemberStuck
+        expr: |
+          sum by (job, instance) (rate(etcd_server_healthchecks_total{
+            job=~".*(strata|etcd).*", name="progress", status="error"}[2m])) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: 'A thread of {{ $labels.instance }} makes no progress, probably because a disk hangs.'
+
       - alert: StrataLeaderChanges
         expr: |
           max by (job) (increase(
