@@ -45,9 +45,9 @@ class StalledFiles(stalls.Case):
             self.await_log(leader, '"thread":"archive')
             leader = some.leader()
             follower = some.follower()
-            before = follower.ask("maintenance/status", {})["leader"]
+            old = follower.ask("maintenance/status", {})["leader"]
             leader.process.terminate()
-            follower.wait("a new leader", lambda: follower.ask("maintenance/status", {}).get("leader", before) != before,
+            follower.wait("a new leader", lambda: follower.ask("maintenance/status", {}).get("leader", old) != old,
                           stalls.PATIENCE_S)
             self.assertIsNone(leader.process.poll(), "the others have waited for an election")
 
