@@ -82,7 +82,6 @@ TEST(MisuseTest, AnInvalidOptionIsNamedAndNothingIsCreated) {
       {"backend", [](DbOptions* o) { o->backend = BackendKind{9}; }},
       {"read_only", [](DbOptions* o) { o->btree.read_only = true; }},
       {"fill_fraction", [](DbOptions* o) { o->btree.fill_fraction = NAN; }},
-      {"page_size", [](DbOptions* o) { o->btree.page_size = 16000; }},
       {"initial_mmap_bytes",
        [](DbOptions* o) { o->btree.initial_mmap_bytes = UINT64_MAX; }},
       {"free_fraction", [](DbOptions* o) { o->shrink.free_fraction = NAN; }},
@@ -116,6 +115,15 @@ DbOptions ExtremeOptions(BackendKind backend, Duration time, uint64_t bytes) {
       .shrink = {.free_fraction = -1, .free_bytes = bytes, .step_bytes = bytes},
       .durability = {.mode = DurabilityMode::kInterval, .interval = time},
       .quota_bytes = bytes == 0 ? INT64_MIN : INT64_MAX};
+}
+
+TEST(MisuseTest, AnInvalidPageSizeCreatesNoStoreButOpensAnExistingOne) {
+  const std::string directory = NewDirectory();
+  const DbOptions mistyped = {.btree = {.page_size = 16000}};
+  const Status status = Db::Open(directory, mistyped).status();
+  EXPECT_NE(status.message().find("power of two"), std::string::npos) << status;
+  EXPECT_TRUE(Db::Open(directory, {.error_if_exists = true}).ok());
+  EXPECT_TRUE(Db::Open(directory, mistyped).ok());
 }
 
 TEST(MisuseTest, ExtremeOptionsWork) {

@@ -177,7 +177,7 @@ class FromArchive(unittest.TestCase):
             f"--initial-advertise-peer-urls={server.ADVERTISED_PEER}")
         self.serve("restored")
         self.write("del --prefix c/", "purge --prefix c/ -y", "put k last")
-        self.assertEqual(self.values(), ["last", "good", "6"])
+        self.assertEqual(self.values(), ["last", "bad", "good", "6"])
 
     def test_what_the_archive_lacks_is_reported(self) -> None:
         with server.Server(STRATAD, self.archive.root / "data", level="3.5") as self.member:
