@@ -203,6 +203,32 @@ void AllowLosses(const RepairReport& report, const Harm& harm, Truth* truth) {
   if (is_incomplete(engine::Table::kTimes)) truth->LoseStamps();
 }
 
+// The store records a loss under its key's name, which a purge must remove.
+// That must not make the past of any other key unknown.
+void PurgeKeyWithLoss(Run* run, const Scene& scene,
+                      const RepairReport::Key& lost) {
+  if (run->random().OneIn(2))
+    scene.Do("a delete", [&](Db* db) { return db->Delete(lost.key).status(); });
+  const auto gaps = [&] {
+    return *scene.Must(
+        "Gaps", [&](Db* db) { return db->Gaps({.revision = lost.revision}); });
+  };
+  const std::vector<HistoryGap> before = gaps();
+  run->Trace("purge ", lost.key, " in the copy");
+  scene.Do("a purge",
+           [&](Db* db) { return db->Purge({.key = lost.key}).status(); });
+  const auto hides = [](const std::vector<HistoryGap>& all, const auto& key) {
+    return std::ranges::any_of(all, [&](const HistoryGap& gap) {
+      return gap.begin <= key && (gap.end.empty() || key < gap.end);
+    });
+  };
+  const std::vector<HistoryGap> after = gaps();
+  for (const auto& [name, key] : scene.truth->keys()) {
+    if (name != lost.key && hides(after, name) && !hides(before, name))
+      run->Fail("the purge has made ", name, " unknown at ", lost.revision);
+  }
+}
+
 void RepairOnce(Run* run, const Truth& truth, FakeEnv* disk,
                 const std::string& directory, bool has_crashed) {
   const Harm harm = Damage(run, disk, directory);
@@ -234,6 +260,14 @@ void RepairOnce(Run* run, const Truth& truth, FakeEnv* disk,
   if (!report->uncertain_revisions.empty()) return copy.CheckFile();
   AllowLosses(*report, harm, &copy.truth());
   copy.CheckAll(truth.revision());
+  // Beyond 64 losses, a purge may widen a loss that covers several keys.
+  if (!harm.spares_journal || report->lost_versions.empty() ||
+      report->lost_version_count > 64) {
+    return;
+  }
+  CopySite again(run, truth, disk, "repaired");
+  PurgeKeyWithLoss(run, again.scene(), report->lost_versions.front());
+  again.CheckFile();
 }
 
 }  // namespace
