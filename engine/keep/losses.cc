@@ -1,6 +1,9 @@
 #include "engine/keep/losses.h"
 
 #include <algorithm>
+#include <iterator>
+#include <set>
+#include <string>
 #include <utility>
 
 namespace strata::engine::keep {
@@ -40,12 +43,6 @@ bool Shows(std::string_view bound, const KeyBounds& purged) {
          (bound.size() == kLostKeyBytesMax && purged.begin.starts_with(stem));
 }
 
-// Returns the keys that begin with the bytes which both bounds have in common.
-KeyBounds SharedPrefix(const KeyBounds& keys) {
-  return KeyBounds::OfPrefix(
-      {keys.begin.begin(), std::ranges::mismatch(keys.begin, keys.end).in1});
-}
-
 }  // namespace
 
 KeyBounds LostKeys(std::string_view key) {
@@ -72,31 +69,31 @@ void AddLoss(const Loss& loss, std::vector<Loss>* losses) {
 }
 
 void ForgetNames(const KeyBounds& purged, const Policy& policy,
-                 const std::function<bool(const Loss&)>& is_public,
+                 const std::function<bool(const std::string&)>& is_public,
                  std::vector<Loss>* losses) {
-  const std::vector<Loss> old = std::exchange(*losses, {});
+  std::set<std::string> harmless;
+  for (const Loss& loss : *losses) {
+    for (const std::string& bound : {loss.keys.begin, loss.keys.end}) {
+      if (!bound.empty() && !Shows(bound, purged)) harmless.insert(bound);
+    }
+  }
   const auto ruled = [&](std::string_view key) {
     return KeyBounds::OfPrefix(policy.RuleOf(key).rule.prefix);
   };
-  for (size_t i = 0; i < old.size(); ++i) {
-    Loss loss = old[i];
+  for (Loss& loss : std::exchange(*losses, {})) {
     KeyBounds& keys = loss.keys;
-    const bool hides_begin = Shows(keys.begin, purged) && !is_public(loss);
-    const bool hides_end = Shows(keys.end, purged) && !is_public(loss);
-    // The prefix that both bounds share reveals nothing if one of them stays.
-    const KeyBounds shared =
-        hides_begin && hides_end ? KeyBounds() : SharedPrefix(keys);
-    if (hides_begin) {
-      const std::string before =
-          losses->empty() ? "" : std::min(losses->back().keys.end, keys.begin);
-      keys.begin = std::max({ruled(keys.begin).begin, shared.begin,
-                             Shows(before, purged) ? "" : before});
+    const bool stays = keys == KeyBounds::OfKey(keys.begin) &&
+                       (!purged.Contains(keys.begin) || is_public(keys.begin));
+    if (!stays && Shows(keys.begin, purged)) {
+      const auto after = harmless.upper_bound(keys.begin);
+      keys.begin = std::max(ruled(keys.begin).begin,
+                            after == harmless.begin() ? "" : *std::prev(after));
     }
-    if (hides_end && keys.end != ruled(keys.begin).end) {
-      KeyBounds widest = ruled(keys.end).Within(shared);
-      if (i + 1 < old.size() && !Shows(old[i + 1].keys.begin, purged))
-        widest.LowerEnd(old[i + 1].keys.begin);
-      keys.end = widest.end;
+    if (!stays && !keys.end.empty() && Shows(keys.end, purged) &&
+        keys.end != ruled(keys.begin).end) {
+      const auto after = harmless.lower_bound(keys.end);
+      keys.end = ruled(keys.end).end;
+      if (after != harmless.end()) keys.LowerEnd(*after);
     }
     AddLoss(loss, losses);
   }

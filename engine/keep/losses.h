@@ -2,6 +2,7 @@
 #define STRATA_ENGINE_KEEP_LOSSES_H_
 
 #include <functional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -39,14 +40,14 @@ void Fields(auto& io, Loss& m) { io(m.keys, m.from, m.unlisted, m.until); }
 // losses small.
 KeyBounds LostKeys(std::string_view key);
 void AddLoss(const Loss& loss, std::vector<Loss>* losses);
-// Widens each loss whose bounds could reveal the name of a purged key, unless
-// `is_public` says that the store has that name anyway. Such a bound moves to
-// the nearest one that is stored already: that of the neighboring loss, of the
-// prefix that the loss's keys share, or of the prefix of the key's rule. For
-// example, the purge of "c/17" turns the losses ["c/10", "c/14") and ["c/17",
-// "c/19") into ["c/10", "c/14") and ["c/14", "c/19").
+// Widens each loss whose bounds could reveal the name of a purged key. Such a
+// bound moves to the nearest one that is stored anyway: that of another loss,
+// or of the prefix of the key's rule. For example, the purge of "c/17" turns
+// the losses ["c/10", "c/14") and ["c/17", "c/19") into ["c/10", "c/14") and
+// ["c/14", "c/19"). The loss of a single key stays if `is_public` says that the
+// store still has that key's name.
 void ForgetNames(const KeyBounds& purged, const Policy& policy,
-                 const std::function<bool(const Loss&)>& is_public,
+                 const std::function<bool(const std::string&)>& is_public,
                  std::vector<Loss>* losses);
 
 }  // namespace strata::engine::keep

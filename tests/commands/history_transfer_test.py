@@ -315,6 +315,18 @@ class TransferTest(unittest.TestCase):
             stored = (store / "member/snap/db").read_bytes()
             self.assertEqual([], [key for key in deleted if key.encode() in stored])
 
+    def test_a_purge_removes_the_names_that_bound_a_joined_gap(self) -> None:
+        purged = ["m/alice", "m/alice/phone"]
+        names = [*(f"{chr(ord('A') + number // 4)}{number % 4}" for number in range(70)), *purged, "n", "o"]
+        rows = [*((key, "update") for key in names), *((key, "delete") for key in purged), ("jam", "insert")]
+        for order in purged, purged[::-1]:
+            store = self.load(HEADER + "".join(f"{key},1,{1700000000 + at},bob,{op}\n"
+                                               for at, (key, op) in enumerate(rows)))
+            self.utl(store, "keep", "set", "--all", "--age=forever")
+            for key in order:
+                self.utl(store, "purge", key, "-y")
+            self.assertNotIn(b"m/alic", (store / "member/snap/db").read_bytes())
+
     def test_the_shapes_of_mariadb(self) -> None:
         rows = self.rows(self.load("key\tvalue\ttime\tauthor\tdeleted\na\t1\t1700000000\tNULL\tNULL\n"))
         self.assertEqual(rows, [{"revision": 2, "time": "2023-11-14T22:13:20.000000Z", "key": "a", "value": "1"}])

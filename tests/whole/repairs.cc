@@ -203,8 +203,8 @@ void AllowLosses(const RepairReport& report, const Harm& harm, Truth* truth) {
   if (is_incomplete(engine::Table::kTimes)) truth->LoseStamps();
 }
 
-// The store records a loss under its key's name, which a purge must remove.
-// That must not make the past of any other key unknown.
+// A purge removes its key's name from the store's list of losses. Checks that
+// this makes the past of no other key unknown.
 void PurgeKeyWithLoss(Run* run, const Scene& scene,
                       const RepairReport::Key& lost) {
   if (run->random().OneIn(2))

@@ -103,13 +103,12 @@ Status KeptStep::PurgeLosses(const keep::Sweep& purge) {
     if (loss.keys.Within(purge.keys) == loss.keys) {
       ASSIGN_OR_RETURN(const bool has_key, MayHaveKey(loss.keys, purge.until));
       if (!has_key && loss.until.revision <= purge.until) continue;
-      if (has_key && loss.keys == KeyBounds::OfKey(loss.keys.begin))
-        survivors.insert(loss.keys.begin);
+      if (has_key) survivors.insert(loss.keys.begin);
     }
     left.push_back(loss);
   }
-  const auto is_public = [&](const keep::Loss& loss) {
-    return survivors.contains(loss.keys.begin);
+  const auto is_public = [&](const std::string& key) {
+    return survivors.contains(key);
   };
   keep::ForgetNames(purge.keys, plan_.policy, is_public, &left);
   progress_.losses = std::move(left);
@@ -203,7 +202,7 @@ Status KeptStep::CheckBuffer() {
   if (!done) return Status::Ok();
   if (progress_.purges != plan_.policy.purges) {
     keep::ForgetNames(
-        {}, plan_.policy, [](const keep::Loss&) { return false; },
+        {}, plan_.policy, [](const std::string&) { return false; },
         &progress_.losses);
   }
   progress_.resume.clear();
