@@ -20,7 +20,8 @@ constexpr Duration kConnectionWait = std::chrono::seconds(1);
 // A member that is silent for this long may hang, so another one is tried. The
 // wait doubles each time, in case the whole cluster is slow.
 constexpr Duration kSilenceMax = std::chrono::seconds(2);
-constexpr Duration kSilenceMin = std::chrono::milliseconds(500);
+// The time before a deadline that is reserved for one more member.
+constexpr Duration kLastAttempt = std::chrono::milliseconds(600);
 
 // For the first renewal of a LeaseKeeper, which does not know the TTL yet.
 constexpr Duration kFirstRenewalTimeout = std::chrono::seconds(5);
@@ -95,16 +96,15 @@ void Renewals::Send() {
 // A second silent member must not use up all of a caller's remaining time, if
 // there are others to try. Say a lease of 5 s is renewed after 1.7 s, while the
 // leader hangs. The first member waits for the election, and is given up at
-// 3.7 s. If the second is that leader, a third gets the last 0.7 s.
+// 3.7 s. If the second is that leader, a third gets the last 0.6 s.
 Duration Renewals::Patience() const {
   const Duration usual = kSilenceMax * (1 << silences_);
   const auto& callers = pending_.at(sent_.front()).callers;
-  if (silences_ == 0 || callers.empty() || channel_->endpoints().size() < 2)
+  if (silences_ == 0 || callers.empty() || channel_->endpoints().size() < 3)
     return usual;
   const Time now = loop_->Now();
-  const Time deadline = callers.begin()->second.deadline;
-  return deadline > now + usual ? usual
-                                : std::max((deadline - now) / 2, kSilenceMin);
+  const Time last = callers.begin()->second.deadline - kLastAttempt;
+  return last > now + usual ? usual : std::max(last - now, kLastAttempt);
 }
 
 void Renewals::AwaitResponse() {

@@ -459,6 +459,14 @@ TEST_F(RenewalsTest, AShortLeaseOutlastsTwoSilentMembers) {
   EXPECT_EQ(Seen(), (Lines{"7 5s", "7 5s"}));
 }
 
+TEST_F(RenewalsTest, AShortLeaseIsRenewedByASlowCluster) {
+  endpoints_ = {"a", "b", "c"};
+  const LeaseKeeper keeper(this, LeaseId(7), Log(7));
+  ASSERT_TRUE(world_.RunUntil([&] { return peers_.size() == 2; }, seconds(9)));
+  world_.RunFor(std::chrono::milliseconds(2200));
+  EXPECT_EQ(peers_.size(), 2);
+}
+
 TEST_F(RenewalsTest, AKeeperRenewsEachThirdOfTheTtlUntilTheLeaseIsGone) {
   const LeaseKeeper keeper(this, LeaseId(7), Log(7));
   Wait();
