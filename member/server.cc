@@ -570,13 +570,16 @@ void RunningServer::StopClients() {
 // But if the drain hangs, the process is ended before the node can transfer its
 // leadership, and the others' writes would wait for an election.
 void RunningServer::DrainArchive() {
-  if (watchdog_ == nullptr) return archive_->Drain();
+  if (watchdog_ == nullptr || peers_ == nullptr) return archive_->Drain();
   const auto hand_over =
       [this, members = node_->membership().members](const auto& followers) {
         const server::FollowerState* best = nullptr;
         for (const server::FollowerState& follower : followers) {
           const auto member = members.find(follower.id);
-          if (member == members.end() || member->second.is_learner) continue;
+          if (member == members.end() || member->second.is_learner ||
+              !peers_->transport()->Active(follower.id)) {
+            continue;
+          }
           if (best == nullptr || follower.match > best->match) best = &follower;
         }
         if (best != nullptr) node_->MoveLeader(best->id, [](const Status&) {});
