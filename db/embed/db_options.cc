@@ -233,7 +233,7 @@ Status CheckExistence(Env* env, const server::NodeOptions& node,
                                 " is a file, but a store is a directory");
   }
   // An existing store has a page size already, and ignores the option.
-  const Status page_size = CheckPageSize(options);
+  Status page_size = CheckPageSize(options);
   if (options.create_if_missing && !options.error_if_exists && page_size.ok())
     return Status::Ok();
   ASSIGN_OR_RETURN(const bool exists, HasStore(env, server::DataPaths(node)));
