@@ -345,9 +345,14 @@ TEST(KeepSimTest, AFullDiskHidesOnlyTheVersionsThatItHasLost) {
                 until == 5);
     }
   }
+  // The gap may name the key only while the key exists.
   CHECK_OK(bed.Purge("a/busy"));
   bed.Rest();
-  EXPECT_EQ(gaps(0, 0).find("busy"), std::string::npos);
+  EXPECT_EQ(gaps(0, 0), "a/busy a/new ");
+  CHECK_OK(bed.cluster.Propose(bed.leader(), requests::Delete("a/busy")));
+  CHECK_OK(bed.Purge("a/busy"));
+  bed.Rest();
+  EXPECT_EQ(gaps(0, 0), "a/new ");
 }
 
 TEST(KeepSimTest, TheOldestGoesBeforeAFullDiskRefusesAWrite) {
