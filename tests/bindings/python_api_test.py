@@ -423,7 +423,7 @@ class OpenTest(stores.Case):
                         mmap_populate=True, mlock=True, index_value_bytes="2KiB").close()
         self.assertRegex(" ".join(logged.output), r"index-value-bytes\W+2048\W+page-size\W+16384\W+freelist-type\W+"
                                                   r"array\W+freelist-sync\W+true\W+mmap-populate\W+on\W+mlock\W+true")
-        for name, value, message in (("index_value_bytes", 65536, "at most 65535"), ("page_size", 3000, "page size"),
+        for name, value, message in (("index_value_bytes", 65536, "at most 65535"), ("page_size", 3000, "power of two"),
                                      ("freelist_type", "list", "map or array"), ("fill_fraction", 90, "0.1 to 1"),
                                      ("mmap_populate", "yes please", "off.* on or auto")):
             self.assertRaisesRegex(ValueError, message, strata.open, self.folder / name, **{name: value})
