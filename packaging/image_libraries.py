@@ -1,7 +1,7 @@
 """Finds the shared libraries and the licenses that go into the image with its programs.
 
-The libraries of this machine's architecture are the installed ones. Those of another are in
-third_party/ARCHITECTURE/image, where tools/arm64_libraries unpacks them.
+The libraries of this machine's architecture are the installed ones, with the C++ runtime of the programs' compiler.
+Those of another are in third_party/ARCHITECTURE/image, where tools/arm64_libraries unpacks them.
 """
 import pathlib
 import platform
@@ -54,6 +54,9 @@ def libraries(architecture: str, programs: list[pathlib.Path]) -> dict[str, byte
     if not loaders:  # only static programs
         return {}
     available = _available(architecture)
+    for program in programs:
+        if runtime := _output(HERE / "cxx_runtime", program).strip():
+            available["libstdc++.so.6"] = pathlib.Path(runtime)
     places = {pathlib.PurePath(path).name: path for path in loaders}
     found: dict[str, bytes] = {}
     left = [LIBPQ, *places, *(name for program in programs for name in _needed(program))]

@@ -195,10 +195,20 @@ class DebTest(unittest.TestCase):
             self.assertEqual(["strata-server"], [name for name in names if "libpq5" in run(
                 "dpkg-deb", "--field", f"{folder}/{name}_{version}_amd64.deb", "Depends")])
             self.check_python_package(pathlib.Path(folder), version)
+            self.check_runtime(pathlib.Path(folder), version)
             for program in PROGRAMS:
                 self.assertRegex(listed, rf"/usr/bin/{program.name}\n")
                 self.assertRegex(listed, rf"/usr/share/man/man\d/{program.name}\.\d\.gz\n")
                 self.assertRegex(listed, rf"/usr/share/bash-completion/completions/{program.name}\n")
+
+    def check_runtime(self, folder: pathlib.Path, version: str) -> None:
+        """The programs start on a system that has only Debian's libraries, which may be older than the compiler's."""
+        root = folder / "programs"
+        for name in "strata-server", "strata-client":
+            run("dpkg-deb", "--extract", folder / f"{name}_{version}_amd64.deb", root)
+        for program in PROGRAMS:
+            if "san.so" not in run("readelf", "--dynamic", program):
+                run("/lib64/ld-linux-x86-64.so.2", "--inhibit-cache", root / "usr/bin" / program.name, "--help")
 
     def check_python_package(self, folder: pathlib.Path, version: str) -> None:
         """It works with the runtime package alone."""

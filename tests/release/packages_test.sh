@@ -34,6 +34,15 @@ mmdebstrap --quiet --variant=minbase --include=systemd-sysv,procps \
   "$suite" "$root"
 
 echo "127.0.0.1 localhost" >"$root/etc/hosts"
+# The static libraries need the compiler that has built them. If that is not Debian's, the container borrows it.
+borrowed=()
+compiler=$(realpath "$(dirname "$(g++ -print-libgcc-file-name)")/../../../..")
+if [[ $compiler != /usr ]]; then
+  borrowed=(--bind-ro="$compiler")
+  printf '#!/bin/sh\nexec %s --sysroot=/ -Wl,-rpath,%s "$@"\n' "$compiler/bin/$(g++ -dumpmachine)-g++" \
+    "$(dirname "$(realpath "$(g++ -print-file-name=libstdc++.so.6)")")" >"$root/usr/local/bin/g++"
+  chmod +x "$root/usr/local/bin/g++"
+fi
 cp "$here/packages_steps.sh" "$root/steps.sh"
 cat >"$root/etc/systemd/system/steps.service" <<'EOT'
 [Unit]
@@ -49,7 +58,7 @@ StandardError=append:/steps.log
 WantedBy=graphical.target
 EOT
 systemctl --root="$root" --quiet enable steps.service
-timeout 1200 systemd-nspawn --quiet --directory="$root" --boot --register=no \
+timeout 1200 systemd-nspawn --quiet --directory="$root" --boot --register=no "${borrowed[@]}" \
   --keep-unit --private-network </dev/null >"$work/console" 2>&1 || cat "$work/console"
 cat "$root/steps.log"
 tail -n 1 "$root/steps.log" | grep -qx "all steps done"
