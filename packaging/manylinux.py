@@ -20,10 +20,10 @@ GLIBC_MINOR = 28
 TAG = f"manylinux_2_{GLIBC_MINOR}_{MACHINE}"
 
 # The oldest supported Python, so that the extension and cffi's declarations load in all.
-CONDA_TOOLS = [f"gxx_impl_{CONDA_PLATFORM}=12.4.0", f"sysroot_{CONDA_PLATFORM}=2.{GLIBC_MINOR}", "cmake=4",
+CONDA_TOOLS = [f"gxx_impl_{CONDA_PLATFORM}=16.2.0", f"sysroot_{CONDA_PLATFORM}=2.{GLIBC_MINOR}", "cmake=4.4",
                "ninja=1", "python=3.10", "cffi=1.17.1", "auditwheel=6.6.0"]
 CONDA_CONTAINED = ["libopenssl-static=3.6.4", "libnghttp2-static=1.68.1", "c-ares-static=1.34.6", "zstd-static=1.5.7",
-                   "zlib=1.3.2", "libboost-headers=1.84.0", "nlohmann_json=3.11.3"]
+                   "zlib=1.3.2", "libboost-headers=1.91.0", "nlohmann_json=3.12.0"]
 # conda-forge has Snappy, libcrypt and protobuf's Abseil only as shared libraries, which would export their symbols.
 # So these are Debian 12's archives. The link fails if one calls a function that glibc 2.28 lacks.
 DEBIAN_CONTAINED = ["libprotobuf-dev", "libleveldb-dev", "libsnappy-dev", "libcrypt-dev"]

@@ -22,7 +22,7 @@ def run(*command: str | pathlib.Path) -> None:
 def compile_module(folder: pathlib.Path, python: str, options: list[str]) -> None:
     """Builds in `folder`, and leaves there what make_wheel.pack takes."""
     if not shutil.which("cmake"):
-        sys.exit("Strata's build needs CMake 3.20 or later; install the package cmake")
+        sys.exit("Strata's build needs CMake 4.4 or later; install it")
     run("cmake", "-S", TOP, "-B", folder, "-DSTRATA_PYTHON=ON", f"-DPython3_EXECUTABLE={python}",
         "-DCMAKE_BUILD_TYPE=Release", f"-DCMAKE_CXX_FLAGS_RELEASE={RELEASE_FLAGS}", *options)
     package = folder / "python/strata"

@@ -53,7 +53,7 @@ def slowdown() -> float:
 
     The earlier part of the run cannot tell, because it is quick on any machine that has its files in a cache.
     """
-    command = f"echo '{PROBE}' | g++ -std=c++20 -O2 -include regex -x c++ -S - -o /dev/null"
+    command = f"echo '{PROBE}' | g++ -std=c++23 -O2 -include regex -x c++ -S - -o /dev/null"
     began = time.monotonic()
     subprocess.run(f"{command} & {command}; wait", shell=True, check=False)
     taken = time.monotonic() - began

@@ -20,7 +20,7 @@ template <typename Base, typename Runner = Guard>
 class GuardedDb : public ForwardingDb<GuardedDb<Base, Runner>, Base> {
  public:
   template <typename... Args>
-  explicit GuardedDb(Args... args) : guard_(std::move(args)...) {}
+  explicit GuardedDb(Args&&... args) : guard_(std::forward<Args>(args)...) {}
 
   Runner* guard() const { return &guard_; }
 

@@ -193,6 +193,7 @@ class RevisionReader {
 
   static std::vector<std::string_view> KeysOf(const RevisionDiff& revision) {
     std::vector<std::string_view> keys;
+    keys.reserve(revision.keys.size());
     for (const KeyDiff& diff : revision.keys) keys.push_back(diff.key());
     return keys;
   }

@@ -4,7 +4,7 @@
 
 # These apply only to Strata's directory.
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_CXX_VISIBILITY_PRESET default)  # the C library exports by a version script
@@ -107,7 +107,7 @@ function(_strata_library name)
     _strata_c_library(${arg_OBJECTS})
   else()
     add_library(${target} STATIC EXCLUDE_FROM_ALL ${arg_OBJECTS})
-    target_compile_features(${target} INTERFACE cxx_std_20)
+    target_compile_features(${target} INTERFACE cxx_std_20)  # enough for the headers
     # The older headers (strata.h, base/status.h) are searched after the program's own.
     target_compile_options(${target} INTERFACE "-idirafter${PROJECT_BINARY_DIR}/include/strata")
   endif()

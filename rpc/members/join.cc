@@ -251,6 +251,7 @@ Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request) {
     return Status::Ok();
   }
   std::vector<MemberId> founders;
+  founders.reserve(request.initial_cluster.size());
   for (const auto& founder : request.initial_cluster) {
     founders.push_back(founder.id);
   }

@@ -112,7 +112,7 @@ NodeImpl::NodeImpl(std::unique_ptr<MemberContext> member,
           TenantDeps(member_->world, store_.store.get(), *auth_, &callers_),
           member_->options.enforce_limits),
       proposals_(member_.get(), &alarms_, store_.store.get(),
-                 [this](auto done) {
+                 [this](const auto& done) {
                    replicators_.Grow([this, done](const Status& grown) {
                      if (grown.ok()) expiry_.clocks()->Start();
                      done(grown);

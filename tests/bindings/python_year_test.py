@@ -80,7 +80,7 @@ class YearTest(stores.Case):
 def run_with_clock() -> int:
     with tempfile.TemporaryDirectory() as folder:
         library = os.path.join(folder, "simulated_clock.so")
-        subprocess.run(["/usr/bin/cc", "-shared", "-fPIC", "-xc", "-", "-o", library], input=CLOCK.encode(), check=True)
+        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", library], input=CLOCK.encode(), check=True)
         return subprocess.call([sys.executable, "-B", *sys.argv], env={**os.environ, "LD_PRELOAD": library})
 
 

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import tempfile
 import unittest
+import unittest.mock
 
 import tree
 
@@ -85,6 +86,15 @@ class OtherSystemTest(unittest.TestCase):
             done = System(self, os_release).set_up(lines=everything)
             self.assertEqual((0, "", ""), (done.returncode, done.stdout, done.stderr))
 
+    def test_it_refuses_an_old_compiler(self):
+        system = System(self, OTHER)
+        compiler = system.top / "cc"
+        for version, error in ("12", "needs GCC 16 or later"), ("9.5.0", "has the version 9.5.0"), ("16", "^$"):
+            compiler.write_text(f"#!/bin/sh\necho {version}\n")
+            compiler.chmod(0o755)
+            with unittest.mock.patch.dict(os.environ, CC=str(compiler)):
+                self.assertRegex(system.set_up(lines="present <vector> # purpose\n").stderr, error)
+
     def test_it_does_not_use_an_apt_that_happens_to_exist(self):
         system = System(self, OTHER, {"first": "1"})
         self.assertIn("only on Debian and its relatives", system.set_up("first").stderr)
@@ -114,7 +124,7 @@ class RelativeTest(unittest.TestCase):
         system = System(self, UBUNTU, {"bazel-bootstrap": "3.5.1+ds-3", "g++": "4:11.2.0-1ubuntu1"})
         done = system.set_up("bazel-bootstrap", "g++")
         self.assertEqual(1, done.returncode)
-        self.assertIn("apt does not offer bazel-bootstrap 4.2.3 or later, g++ 12 or later.", done.stderr)
+        self.assertIn("apt does not offer bazel-bootstrap 4.2.3 or later, g++ 16 or later.", done.stderr)
         self.assertEqual([], system.installed())
 
     def test_a_program_from_elsewhere_needs_no_package(self):

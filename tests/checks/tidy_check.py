@@ -4,8 +4,8 @@ import sys
 
 import tree
 
-# Faults on purpose, and clang-tidy's own plugin.
-UNREAD = ("tests/checks/testdata/", "tools/build/tidy_scope.cc")
+# Faults on purpose.
+UNREAD = "tests/checks/testdata/"
 
 
 def problems(top: pathlib.Path, read: list[str]) -> list[str]:

@@ -6,8 +6,9 @@ const path = require('path');
 
 const { Etcd3, isRecoverableError } = require(path.join(process.argv[2], 'etcd3'));
 const authority = process.argv[4];
+// Node.js refuses to send an IP address as the server's name in TLS.
 const options = authority
-  ? { hosts: `https://127.0.0.1:${process.argv[3]}`, credentials: { rootCertificate: fs.readFileSync(authority) } }
+  ? { hosts: `https://localhost:${process.argv[3]}`, credentials: { rootCertificate: fs.readFileSync(authority) } }
   : { hosts: process.argv[3].startsWith('/') ? `unix:${process.argv[3]}` : `http://127.0.0.1:${process.argv[3]}` };
 const sleep = ms => new Promise(done => setTimeout(done, ms));
 

@@ -27,7 +27,7 @@ class ExamplesTest(unittest.TestCase):
         self.output(INSTALL, self.folder / "prefix", LIBRARY)
 
     def output(self, *command: str | pathlib.Path) -> str:
-        variables = {"PATH": "/usr/bin:/bin", "DESTDIR": "",
+        variables = {"PATH": os.environ["PATH"], "DESTDIR": "",
                      "PKG_CONFIG_PATH": str(self.folder / "prefix/lib/pkgconfig")}
         return subprocess.run(command, env=variables, cwd=self.folder, text=True, stdout=subprocess.PIPE,
                               check=True).stdout

@@ -62,7 +62,7 @@ class Terminal:
         modes = termios.tcgetattr(device)
         modes[3] &= ~termios.ECHO
         termios.tcsetattr(device, termios.TCSANOW, modes)
-        variables = {"HOME": str(home), "PATH": "/usr/bin:/bin", "PS1": "[status $?] ", "PS2": "", "TERM": "dumb",
+        variables = {"HOME": str(home), "PATH": os.environ["PATH"], "PS1": "[status $?] ", "PS2": "", "TERM": "dumb",
                      "TZ": "UTC", "BAZEL": "true", "PYTHON_BASIC_REPL": "1",
                      "ETCDCTL_COMMAND_TIMEOUT": "60s", "ETCDCTL_DIAL_TIMEOUT": "60s"}  # for a busy machine
         self.shell = subprocess.Popen(

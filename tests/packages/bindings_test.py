@@ -43,7 +43,7 @@ class BindingsTest(unittest.TestCase):
         self.prefix = self.folder / "prefix"
 
     def run_here(self, *command, **variables):
-        done = subprocess.run(command, env={"PATH": "/usr/bin:/bin", **variables}, cwd=self.folder, text=True,
+        done = subprocess.run(command, env={"PATH": os.environ["PATH"], **variables}, cwd=self.folder, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
         self.assertEqual(0, done.returncode, done.stdout)
         return done.stdout

@@ -3,6 +3,7 @@
 BAZEL_LABELS lists everything that Bazel builds the installed libraries from. tests/release/cmake_test.py compiles.
 """
 import json
+import os
 import pathlib
 import re
 import subprocess
@@ -36,7 +37,7 @@ class CmakeTest(unittest.TestCase):
         (self.folder / "main.cc").touch()
 
     def run_here(self, *command: str, status: int = 0) -> str:
-        done = subprocess.run(command, env={"PATH": "/usr/bin:/bin"}, cwd=self.folder, text=True,
+        done = subprocess.run(command, env={"PATH": os.environ["PATH"]}, cwd=self.folder, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
         self.assertEqual(status, done.returncode, done.stdout)
         return done.stdout

@@ -49,7 +49,7 @@ TEST(Neighbors, Work) {
 
 
 def run(*command: str | pathlib.Path, **variables: str) -> str:
-    done = subprocess.run(command, env={"PATH": "/usr/bin:/bin", **variables}, text=True,
+    done = subprocess.run(command, env={"PATH": os.environ["PATH"], **variables}, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
     if done.returncode != 0:
         raise AssertionError(f"{command}: status {done.returncode}: {done.stdout}")

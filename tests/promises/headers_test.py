@@ -72,7 +72,7 @@ class HeadersTest(unittest.TestCase):
 
     def run_ok(self, *command, text=None):
         done = subprocess.run(command, input=text, text=True, capture_output=True, check=False, cwd=self.folder,
-                              env={"PATH": "/usr/bin:/bin", "PKG_CONFIG_PATH": str(self.prefix / "lib/pkgconfig")})
+                              env={"PATH": os.environ["PATH"], "PKG_CONFIG_PATH": str(self.prefix / "lib/pkgconfig")})
         self.assertEqual(done.returncode, 0, done.stderr[:3000])
         return done.stdout
 

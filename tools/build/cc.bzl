@@ -5,13 +5,13 @@ slower for a whole build and quicker after a change to one file, and it finds mi
 """
 
 load("@strata_rules//:defs.bzl", _cc_binary = "cc_binary", _cc_library = "cc_library", _cc_test = "cc_test")
-load(":precompiled.bzl", "precompiled_header")
+load(":precompiled.bzl", "CXX_STANDARD", "precompiled_header")
 
 _APART = "//tools/build:apart"
 _SCRIPT = "//tools/build:unit.py"
 
-# gcc takes every file of a unit for a header.
-_COPTS = ["-Wno-subobject-linkage"]
+# gcc takes every file of a unit for a header, and would warn of the linkage of its types.
+_COPTS = [CXX_STANDARD, "-Wno-subobject-linkage"]
 
 # The flags of small tests and of the others. Except on Debian, glibc warns of _FORTIFY_SOURCE at -O0.
 _TEST_EFFORTS = [["-O0", "-U_FORTIFY_SOURCE"], ["-O1", "-Wno-maybe-uninitialized"]]

@@ -9,6 +9,9 @@ headers would go unnoticed. A unit therefore also includes NAME.own.h, which nam
 
 load("@strata_rules//:defs.bzl", "CcInfo", "cc_common")
 
+# Our targets pass this flag themselves, because a workspace that depends on Strata may compile as C++20.
+CXX_STANDARD = "-std=c++23"
+
 def _root(ctx):
     return "/".join([part for part in [ctx.bin_dir.path, ctx.label.workspace_root] if part])
 
@@ -23,7 +26,7 @@ def _precompile(ctx, toolchain, header, own):
     variables = cc_common.create_compile_variables(
         feature_configuration = features,
         cc_toolchain = toolchain,
-        user_compile_flags = ctx.fragments.cpp.copts + ctx.fragments.cpp.cxxopts + ctx.attr.copts + ["-x", "c++-header"],
+        user_compile_flags = ctx.fragments.cpp.copts + ctx.fragments.cpp.cxxopts + ctx.attr.copts + [CXX_STANDARD, "-x", "c++-header"],
         source_file = header.path,
         output_file = output.path,
         quote_include_directories = depset([_root(ctx)]),

@@ -1,4 +1,4 @@
-"""Writes what clang-tidy finds in some C++ files: run_tidy.py REPORT PLUGIN SOURCE... -- FLAG...
+"""Writes what clang-tidy finds in some C++ files: run_tidy.py REPORT SOURCE... -- FLAG...
 
 Most of clang-tidy's time goes into headers. The files are therefore read together, as
 one that includes them all; those that can't stand beside the others (two may give the
@@ -77,7 +77,7 @@ def write_together(path: str, sources: list[str]) -> None:
 def misfits(together: str, sources: list[str], flags: list[str]) -> set[str]:
     """The sources that the compiler refuses after those before them, as far as it got."""
     write_together(together, sources)
-    command = ["clang++", "-fsyntax-only", "-ferror-limit=0", "-w", *flags, together]
+    command = ["clang++-22", "-fsyntax-only", "-ferror-limit=0", "-w", *flags, together]
     said = subprocess.run(command, capture_output=True, text=True, check=False).stderr
     refused, at = set(), 1
     for line in said.splitlines():
@@ -89,9 +89,9 @@ def misfits(together: str, sources: list[str], flags: list[str]) -> set[str]:
     return refused
 
 
-def findings(path: str, plugin: str, flags: list[str]) -> str:
+def findings(path: str, flags: list[str]) -> str:
     """What clang-tidy says of one file and those that it includes."""
-    command = ["clang-tidy", "--quiet", f"--load={plugin}", path, "--", *flags]
+    command = ["clang-tidy-22", "--quiet", path, "--", *flags]
     # Huge pages for the syntax tree save a twentieth of the time.
     environment = {**os.environ, "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
     done = subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
@@ -107,7 +107,7 @@ def fit(together: str, sources: list[str], flags: list[str]) -> list[str]:
     return sources
 
 
-def read(sources: list[str], plugin: str, flags: list[str]) -> str:
+def read(sources: list[str], flags: list[str]) -> str:
     """The findings of all sources."""
     said = ""
     # Here, as clang-tidy looks for its configuration from the file upwards.
@@ -116,21 +116,21 @@ def read(sources: list[str], plugin: str, flags: list[str]) -> str:
         while sources:
             fitting = list(without_clashes(sources))
             write_together(together, fitting)
-            found = findings(together, plugin, flags)
+            found = findings(together, flags)
             if len(fitting) > 1 and (errors := REFUSED.findall(found)):
                 print("clang-tidy takes four times as long, as it must read these apart:", *errors, sep="\n")
                 fitting = fit(together, fitting, flags)
                 write_together(together, fitting)
-                found = findings(together, plugin, flags)
+                found = findings(together, flags)
             said += found.replace(os.path.basename(scratch) + "/", "")
             sources = [source for source in sources if source not in fitting]
     return said
 
 
 def main() -> None:
-    report, plugin, *rest = sys.argv[1:]
+    report, *rest = sys.argv[1:]
     split = rest.index("--")
-    said = read(rest[:split], plugin, rest[split + 1:])
+    said = read(rest[:split], rest[split + 1:])
     # The sandbox is gone when this is read: name files from the root of the tree.
     said = re.sub(r"^\./", "", said.replace(os.getcwd() + "/", ""), flags=re.MULTILINE)
     kept = dict.fromkeys(finding for finding in FINDING.split(said) if not HARMLESS.match(finding))

@@ -5,6 +5,7 @@ folders side by side and only again when a file, a header or .clang-tidy changed
 """
 
 load("@strata_rules//:defs.bzl", "CcInfo", "cc_common")
+load(":precompiled.bzl", "CXX_STANDARD")
 
 TidyInfo = provider(
     doc = "What clang-tidy is to read.",
@@ -36,7 +37,12 @@ def _read_folder(ctx, folder, targets):
     report = ctx.actions.declare_file("{}-{}.tidy".format(ctx.label.name, name))
     compilation = cc_common.merge_cc_infos(cc_infos = [target.info for target in targets]).compilation_context
     sources = depset([file for target in targets for file in target.files if _top_folder(file) == folder]).to_list()
-    flags = ["-std=c++20", "-Wthread-safety"]
+    flags = [CXX_STANDARD, "-Wthread-safety", "-nostdinc++"]
+
+    # clang would otherwise read the standard library of Debian's older gcc.
+    for path in ctx.attr._cc_toolchain[cc_common.CcToolchainInfo].built_in_include_directories:
+        if "/c++" in path:
+            flags += ["-isystem", path]
     for path in compilation.quote_includes.to_list():
         flags += ["-iquote", path]
     for path in compilation.system_includes.to_list() + compilation.includes.to_list():
@@ -44,8 +50,8 @@ def _read_folder(ctx, folder, targets):
     flags += ["-D" + define for define in compilation.defines.to_list()]
     ctx.actions.run(
         executable = ctx.executable._python,
-        arguments = [ctx.file._tidy.path, report.path, ctx.file._plugin.path] + [file.path for file in sources] + ["--"] + flags,
-        inputs = depset(sources + [ctx.file._config, ctx.file._tidy, ctx.file._unit, ctx.file._plugin], transitive = [compilation.headers]),
+        arguments = [ctx.file._tidy.path, report.path] + [file.path for file in sources] + ["--"] + flags,
+        inputs = depset(sources + [ctx.file._config, ctx.file._tidy, ctx.file._unit], transitive = [compilation.headers]),
         outputs = [report],
         mnemonic = "ClangTidy",
         progress_message = "Reading " + folder,
@@ -82,8 +88,8 @@ tidy_test = rule(
     outputs = {"sources": "%{name}.sources"},
     attrs = {
         "targets": attr.label_list(aspects = [_tidy_aspect]),
+        "_cc_toolchain": attr.label(default = "@bazel_tools//tools/cpp:current_cc_toolchain"),
         "_config": attr.label(default = "//:.clang-tidy", allow_single_file = True),
-        "_plugin": attr.label(default = "//tools/build:tidy_scope.so", allow_single_file = True),
         "_tidy": attr.label(default = "//tools/build:run_tidy.py", allow_single_file = True),
         "_unit": attr.label(default = "//tools/build:unit.py", allow_single_file = True),
         "_python": attr.label(
