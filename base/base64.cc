@@ -93,7 +93,7 @@ StatusOr<std::string> DecodeAnyBase64(std::string text) {
     std::ranges::replace(text, '_', '/');
   }
   if (text.size() % 4 == 0) return DecodeBase64(text);
-  if (text.find('=') != std::string::npos) return Illegal(0);
+  if (text.contains('=')) return Illegal(0);
   std::erase_if(text, [](char c) { return c == '\r' || c == '\n'; });
   text.append((4 - text.size() % 4) % 4, '=');
   return DecodeBase64(text);

@@ -118,7 +118,7 @@ Status Status::AsEmbedded() const {
                "RepairStore (C++), strata_repair (C) or strata.repair (Python)")
         .AsEmbedded();
   }
-  if (message().find(kEtcdPrefix) == std::string::npos) return *this;
+  if (!message().contains(kEtcdPrefix)) return *this;
   Status marked(code_, "", reason_);
   marked.message_.reset(new Text{message(), hint(), /*embedded=*/true});
   return marked;

@@ -96,7 +96,7 @@ std::optional<int64_t> NanosOfUnit(std::string_view unit) {
       {" y yr yrs year years ", 365 * kNanosPerDay}};
   const std::string word = std::string(" ").append(unit).append(" ");
   for (const auto& [names, nanos] : kUnits) {
-    if (names.find(word) != std::string_view::npos) return nanos;
+    if (names.contains(word)) return nanos;
   }
   return std::nullopt;
 }
@@ -341,8 +341,7 @@ std::optional<int64_t> ParseAge(std::string_view text) {
   const std::string lower = Lower(text);
   TimeScanner scanner(lower);
   // No release has read "1y6M", in which M is surely not minutes.
-  if (HasCapitalM(text) && lower.find('y') != std::string::npos &&
-      lower.find("day") == std::string::npos) {
+  if (HasCapitalM(text) && lower.contains('y') && !lower.contains("day")) {
     return std::nullopt;
   }
   int64_t age = 0;

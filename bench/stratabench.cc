@@ -109,7 +109,7 @@ void SuggestCommand(const Command& root, const std::string& word,
                     Status* status) {
   std::string message = status->message();
   if (!message.starts_with("unknown command") ||
-      message.find("Did you mean") != std::string::npos) {
+      message.contains("Did you mean")) {
     return;
   }
   for (const std::string& name : root.SubcommandNames()) {

@@ -75,7 +75,7 @@ Status FindCluster(const BootstrapOptions& flags, const discovery::Pause& pause,
 std::string PeerServerName(const BootstrapOptions& flags,
                            const std::string& initial_cluster,
                            const rpc::TlsOptions& tls) {
-  const bool https = initial_cluster.find("https://") != std::string::npos;
+  const bool https = initial_cluster.contains("https://");
   return https && tls.trusted_ca_file.empty() ? flags.srv_domain : "";
 }
 

@@ -219,7 +219,7 @@ void SetLimits(const DbOptions& db, ServerOptions* server) {
 }  // namespace
 
 StatusOr<std::string> ParseMemberUrl(const std::string& url) {
-  if (!IsUtf8(url) || url.find(',') != std::string::npos) {
+  if (!IsUtf8(url) || url.contains(',')) {
     return InvalidArgumentError("expected one URL in UTF-8: " + Quoted(url));
   }
   return ParseUrl(url);

@@ -121,8 +121,8 @@ size_t EscapeBytes(char c, bool is_object) {
 Extent ExtentOf(std::string_view value) {
   Extent extent;
   const bool is_object = MayBeObject(value);
-  if (!is_object && (value.find('\0') != std::string_view::npos ||
-                     !IsUtf8(value) || IsEncrypted(value))) {
+  if (!is_object &&
+      (value.contains('\0') || !IsUtf8(value) || IsEncrypted(value))) {
     return extent;
   }
   if (IsProtobuf(value)) {

@@ -91,8 +91,7 @@ std::optional<std::string> EncodeObject(const Tree& object,
 bool MayBeObject(std::string_view value) {
   return value.size() <= kMaxObjectBytes &&
          (IsProtobuf(value) || IsCbor(value) ||
-          (value.starts_with('{') &&
-           value.find("\"apiVersion\"") != std::string_view::npos));
+          (value.starts_with('{') && value.contains("\"apiVersion\"")));
 }
 
 bool IsCbor(std::string_view value) { return value.starts_with(kCborMagic); }
@@ -125,7 +124,7 @@ std::string EncryptionKeyOf(std::string_view value) {
 std::string BuiltInKind(const Tree& object) {
   const std::string version = TextOf(object, "apiVersion");
   const std::string group = version.substr(0, version.find('/'));
-  return group.find('.') == std::string::npos || group.ends_with(".k8s.io")
+  return !group.contains('.') || group.ends_with(".k8s.io")
              ? TextOf(object, "kind")
              : "";
 }

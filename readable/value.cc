@@ -32,7 +32,7 @@ std::optional<std::string> IndentedJson(std::string_view json) {
   bool opened = false;  // the last token was an opening bracket
   for (size_t at = first; at < json.size(); ++at) {
     const char c = json[at];
-    if (kJsonSpace.find(c) != std::string_view::npos) continue;
+    if (kJsonSpace.contains(c)) continue;
     const bool closes = c == '}' || c == ']';
     if (closes) --depth;
     if (opened != closes || text.ends_with(',')) {
@@ -57,9 +57,8 @@ std::optional<std::string> IndentedJson(std::string_view json) {
 bool ResemblesSecret(std::string_view value) {
   constexpr std::string_view kWords[] = {"\"apiVersion\"", "\"kind\"",
                                          "\"Secret\""};
-  return std::ranges::all_of(kWords, [value](std::string_view word) {
-    return value.find(word) != std::string_view::npos;
-  });
+  return std::ranges::all_of(
+      kWords, [value](std::string_view word) { return value.contains(word); });
 }
 
 }  // namespace
@@ -75,7 +74,7 @@ Rendered Render(std::string_view value, Reveal reveal,
   }
   if (IsEncrypted(value))
     return {Form::kEncrypted, OpaqueText(Form::kEncrypted, {}, value)};
-  if (value.find('\0') != std::string_view::npos || !IsUtf8(value))
+  if (value.contains('\0') || !IsUtf8(value))
     return {Form::kBinary, OpaqueText(Form::kBinary, {}, value)};
   if (!reveal.secrets && ResemblesSecret(value)) {
     std::string text = SizeText(value) + " that may be a Secret: ";

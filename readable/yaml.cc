@@ -24,7 +24,7 @@ bool ReadsAsOtherType(const std::string& text) {
   std::string word = Lower(text);
   if (std::ranges::count(kWords, word) > 0) return true;
   if (!HasOnly(word.substr(0, 1), "0123456789+-.")) return false;
-  if (word.find(':') != std::string::npos && HasOnly(word, "0123456789+-_:.") &&
+  if (word.contains(':') && HasOnly(word, "0123456789+-_:.") &&
       word.find('.') > word.rfind(':'))
     return true;
   if (word.size() >= 8 && word.find('-') == 4 &&
@@ -44,9 +44,8 @@ bool HasYamlSyntax(std::string_view text) {
          (HasOnly(text.substr(0, 1), "-?") &&
           HasOnly(text.substr(1, 1), " ")) ||
          text.starts_with("---") || text.starts_with("...") ||
-         text.ends_with(' ') || text.ends_with(':') ||
-         text.find(": ") != std::string_view::npos ||
-         text.find(" #") != std::string_view::npos;
+         text.ends_with(' ') || text.ends_with(':') || text.contains(": ") ||
+         text.contains(" #");
 }
 
 std::string OneLineScalar(const std::string& text) {
@@ -61,7 +60,7 @@ std::string OneLineScalar(const std::string& text) {
 
 void AppendYamlString(const std::string& text, size_t indent,
                       std::string* out) {
-  if (text.find('\n') == std::string::npos || HasOnly(text, " \n") ||
+  if (!text.contains('\n') || HasOnly(text, " \n") ||
       VisibleText(text) != text) {
     out->append(OneLineScalar(text)).append("\n");
     return;

@@ -26,7 +26,7 @@ constexpr const char* kHowToSkip =
 
 // All names of an IP address. getnameinfo would return only the first.
 std::vector<std::string> NamesOfAddress(const std::string& address) {
-  const bool v6 = address.find(':') != std::string::npos;
+  const bool v6 = address.contains(':');
   const int family = v6 ? AF_INET6 : AF_INET;
   std::array<char, 16> bytes = {};
   inet_pton(family, address.c_str(), bytes.data());
@@ -45,7 +45,7 @@ std::vector<std::string> NamesOfAddress(const std::string& address) {
 }
 
 bool ResolvesTo(const std::string& name, const std::string& address) {
-  if (name.find('\0') != std::string::npos) return false;
+  if (name.contains('\0')) return false;
   const auto found = Resolve(name, /*port=*/"0");
   return found.ok() &&
          std::ranges::count(*found, address, &SocketAddress::Host) > 0;

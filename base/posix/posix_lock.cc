@@ -55,7 +55,7 @@ std::string InodeInLocks(const struct stat& file) {
 bool HoldsLock(const std::string& fdinfo, const std::string& inode) {
   std::ifstream lines(fdinfo);
   for (std::string line; std::getline(lines, line);) {
-    if (line.starts_with("lock:") && line.find(inode) != std::string::npos) {
+    if (line.starts_with("lock:") && line.contains(inode)) {
       return true;
     }
   }

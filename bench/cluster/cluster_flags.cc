@@ -100,7 +100,7 @@ StatusOr<CallerOptions> ClusterFlags::Connection() {
     }
     RETURN_IF_ERROR(ctl::SetFromVariables(credentials, flags_));
     if (!settings_.user.empty() && settings_.password.empty() &&
-        settings_.user.find(':') == std::string::npos) {
+        !settings_.user.contains(':')) {
       ctl::Context terminal;
       terminal.in = &std::cin;
       terminal.out = terminal.err = &std::cerr;

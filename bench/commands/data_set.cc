@@ -28,7 +28,7 @@ StoreOptions ForLoading(StoreOptions store) {
   std::erase_if(store.tuning, [](const Setting& option) {
     const std::string& name = option.name;
     return name.ends_with("cache-size") || name.ends_with("read-ahead") ||
-           name.find("mmap") != std::string::npos;
+           name.contains("mmap");
   });
   return store;
 }

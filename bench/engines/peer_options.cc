@@ -153,8 +153,7 @@ std::string DescribeAssertions(const std::string& library,
   for (const std::filesystem::path& path : loaded) {
     if (!path.filename().string().starts_with(library)) continue;
     const auto bytes = ReadFile(Env::Posix(), path, 256 << 20);
-    if (bytes.ok())
-      return DescribeAssertions(bytes->find(evidence) != std::string::npos);
+    if (bytes.ok()) return DescribeAssertions(bytes->contains(evidence));
   }
   return ", perhaps built with assertions";
 }

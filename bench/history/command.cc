@@ -65,7 +65,7 @@ Status CheckHistoryKeys(const Records& records) {
   constexpr size_t kLongest = 511 - kFolderBytes - 1 - sizeof(int64_t);
   for (const DataRecord& record : records.all) {
     const std::string& key = record.key;
-    if (key.size() <= kLongest && key.find('\0') == std::string::npos) continue;
+    if (key.size() <= kLongest && !key.contains('\0')) continue;
     return InvalidArgumentError(
         "--data: history needs keys of at most " + std::to_string(kLongest) +
         " bytes, without a zero byte; choose another --data-key");

@@ -93,7 +93,7 @@ void ReclaimMappedFiles(const std::string& directory) {
       std::filesystem::canonical(directory, error).string() + "/";
   std::ifstream maps("/proc/self/maps");
   for (std::string line; !error && std::getline(maps, line);) {
-    if (line.find(inside) == std::string::npos) continue;
+    if (!line.contains(inside)) continue;
     char* dash = nullptr;
     const uintptr_t begin = std::strtoull(line.c_str(), &dash, 16);
     const uintptr_t end = std::strtoull(dash + 1, nullptr, 16);

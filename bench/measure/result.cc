@@ -36,8 +36,7 @@ void AddLatencyMetrics(Measurement* measurement) {
 void LeaveWritesUnjudged(Measurement* measurement) {
   bool any = false;
   for (Metric& metric : measurement->metrics) {
-    if (metric.name.find("written") == std::string::npos &&
-        metric.name != "write amp") {
+    if (!metric.name.contains("written") && metric.name != "write amp") {
       continue;
     }
     metric.better = Better::kNeither;

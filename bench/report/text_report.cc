@@ -232,7 +232,7 @@ std::string TextComparison(const std::vector<Comparison>& rows) {
     const auto& [before, after, uncertainty, p] = row.ratio;
     const std::string obstacle = Paragraph(
         "", row.workload + ": no verdict, because " + row.obstacle + ".");
-    if (!row.obstacle.empty() && obstacles.find(obstacle) == std::string::npos)
+    if (!row.obstacle.empty() && !obstacles.contains(obstacle))
       obstacles += obstacle;
     // It would be significant if it were the only row.
     const bool unclear =

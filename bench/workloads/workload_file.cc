@@ -182,7 +182,7 @@ StatusOr<uint64_t> ParseCount(std::string_view text) {
       {"", 1}, {"k", 1e3}, {"m", 1e6}, {"g", 1e9}};
   const auto split = SplitNumber(digits);
   // "1.000" may mean one or a thousand.
-  const bool ambiguous = digits.find('.') != std::string::npos &&
+  const bool ambiguous = digits.contains('.') &&
                          digits.find_first_of("ekmg") == std::string::npos &&
                          !digits.ends_with(".0");
   if (split.has_value() && units.contains(split->second) && !ambiguous) {
@@ -246,7 +246,7 @@ StatusOr<WorkloadSpec> ParseWorkloadFile(std::string_view bytes,
                                          const std::string& name) {
   text::YamlFile file;
   file.text = text::DecodeText(bytes);
-  if (file.text.find('\n') == std::string::npos) {
+  if (!file.text.contains('\n')) {
     std::ranges::replace(file.text, '\r', '\n');
   }
   std::vector<FileEntry> entries = ParseProperties(file.text);

@@ -105,7 +105,7 @@ class Joiner {
     rows_.clear();
     for (Registry::Row& row : rows) {
       row.value = Trimmed(std::move(row.value));
-      if (row.value.find('=') == std::string::npos) {
+      if (!row.value.contains('=')) {
         logger_->Warn("invalid peer info returned from discovery service",
                       {{"memberKey", row.key}, {"memberInfo", row.value}});
         continue;

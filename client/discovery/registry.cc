@@ -72,7 +72,7 @@ StatusOr<std::unique_ptr<Registry>> Registry::Connect(
       .env = env};
   client::SplitUser(&client);
   for (const std::string& endpoint : options.endpoints) {
-    const bool has_scheme = endpoint.find("://") != std::string::npos;
+    const bool has_scheme = endpoint.contains("://");
     const std::string scheme =
         options.insecure_transport ? "http://" : "https://";
     client.endpoints.push_back(has_scheme ? endpoint : scheme + endpoint);

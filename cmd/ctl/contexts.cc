@@ -31,7 +31,7 @@ std::string Value(const std::map<std::string, std::string>& variables,
 // The top-level key that `key` may be a misspelling of; empty if there is none.
 std::string IntendedKey(const std::string& key) {
   const std::string lower = Lower(key);
-  if (lower.find("current") != std::string::npos) return "current";
+  if (lower.contains("current")) return "current";
   return text::Nearest(lower, {"current", "contexts"});
 }
 
@@ -177,7 +177,7 @@ Edit AddCurrent(const text::YamlFile& yaml, const std::string& name) {
     return {at + 1, 0, "\"current\": " + NameText(name, true) + ", "};
   }
   const size_t indent = at - (text.rfind('\n', at) + 1);
-  const bool crlf = text.find("\r\n") != std::string::npos;
+  const bool crlf = text.contains("\r\n");
   return {at, 0,
           "current: " + NameText(name, false) + (crlf ? "\r\n" : "\n") +
               std::string(indent, ' ')};

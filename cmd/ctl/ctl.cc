@@ -228,10 +228,9 @@ class Program {
     if (settings_.max_request_bytes != 0) {
       context_.max_request_bytes = settings_.max_request_bytes;
     }
-    context_.ask_password = !settings_.user.empty() &&
-                            settings_.token.empty() &&
-                            settings_.password.empty() &&
-                            settings_.user.find(':') == std::string::npos;
+    context_.ask_password =
+        !settings_.user.empty() && settings_.token.empty() &&
+        settings_.password.empty() && !settings_.user.contains(':');
     // These wait for a cluster without a timeout, so they must say why.
     const bool waits =
         command.name() == "watch" || command.name() == "make-mirror";

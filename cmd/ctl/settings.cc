@@ -13,8 +13,8 @@ namespace {
 constexpr Duration kDnsTimeout = std::chrono::seconds(5);
 
 bool HasScheme(const std::string& endpoint) {
-  return endpoint.find("://") != std::string::npos ||
-         endpoint.starts_with("unix:") || endpoint.starts_with("unixs:");
+  return endpoint.contains("://") || endpoint.starts_with("unix:") ||
+         endpoint.starts_with("unixs:");
 }
 
 bool IsSecure(const std::string& endpoint) {

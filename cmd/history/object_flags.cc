@@ -14,7 +14,7 @@ StatusOr<std::vector<std::string>> ObjectNames(
     const std::vector<std::string>& words) {
   if (words.empty() || (words.size() == 1 && words[0].empty())) return words;
   const auto has_slash = [](const std::string& word) {
-    return word.find('/') != std::string::npos;
+    return word.contains('/');
   };
   // An empty argument is refused, because it may come from an unset shell
   // variable.

@@ -7,8 +7,7 @@ namespace strata::history {
 std::string NameText(std::string_view name) {
   std::string quoted = Quoted(name);
   const bool is_plain = !name.empty() && name != "-" &&
-                        quoted.size() == name.size() + 2 &&
-                        name.find(' ') == std::string_view::npos;
+                        quoted.size() == name.size() + 2 && !name.contains(' ');
   if (is_plain) return std::string(name);
   return quoted;
 }

@@ -78,7 +78,7 @@ bool MatchesRule(const Tree& rule, const Request& request) {
     if (group == "*" || group == request.group) return true;
     if (request.group != kBuiltInGroup || !group.is_string()) return false;
     const auto& name = group.get_ref<const std::string&>();
-    return name.find('.') == std::string::npos || name.ends_with(".k8s.io");
+    return !name.contains('.') || name.ends_with(".k8s.io");
   };
   return (Has(operations, request.operation) || Has(operations, "*")) &&
          std::any_of(groups.begin(), groups.end(), is_group) &&

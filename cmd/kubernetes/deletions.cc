@@ -113,9 +113,7 @@ void Deletions::Match(const Object& object, const Tree& parent,
   const std::string name = text.substr(slash + 1);
   auto at = candidates_.lower_bound({name, ""});
   if (at == candidates_.end() || at->first.first != name) return;
-  const auto has = [&](std::string_view word) {
-    return field.find(word) != std::string::npos;
-  };
+  const auto has = [&](std::string_view word) { return field.contains(word); };
   std::string kind =
       &parent == &object.tree ? "" : Lower(TextOf(parent, "kind"));
   if (field == "driver" || field == "provisioner") kind = "csidriver";

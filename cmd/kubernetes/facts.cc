@@ -16,10 +16,7 @@ std::string FormOf(std::string_view value) {
   if (!readable::IsProtobuf(value)) return "";
   const std::string version =
       TextOf(readable::DecodeStored(value), "apiVersion");
-  return version.find("alpha") != std::string::npos ||
-                 version.find("beta") != std::string::npos
-             ? version
-             : "";
+  return version.contains("alpha") || version.contains("beta") ? version : "";
 }
 
 StatusOr<std::optional<Record>> GetIfKnown(State at, std::string_view key) {

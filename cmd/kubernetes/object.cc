@@ -21,9 +21,7 @@ bool FitsObject(const ObjectKey& place, const Tree& object) {
 bool IsKubernetesObject(std::string_view root, std::string_view key,
                         std::string_view value) {
   if (readable::IsProtobuf(value) || readable::IsEncrypted(value)) return true;
-  const auto has = [value](const char* word) {
-    return value.find(word) != std::string_view::npos;
-  };
+  const auto has = [value](const char* word) { return value.contains(word); };
   return has("apiVersion") && has("metadata") &&
          (key.starts_with(root) ||
           (has("uid") && has("creationTimestamp") && !has("resourceVersion")));

@@ -20,7 +20,7 @@ constexpr int64_t kDeletionChangesMax = 100'000;
 
 struct Release {
   static Release Of(std::string_view value) {
-    if (value.find("meta.helm.sh/") == std::string_view::npos) return {};
+    if (!value.contains("meta.helm.sh/")) return {};
     const Tree object = readable::DecodeStored(value);
     // A Deployment's controller copies the annotations to its ReplicaSets.
     if (readable::IsDerived(object)) return {};

@@ -155,7 +155,7 @@ class Parser {
       if (word == "--") return at + 1;
       if (!word.empty() && word[0] != '-') break;
       const bool is_long = word.starts_with("--");
-      if (word.find('=') != std::string::npos) continue;
+      if (word.contains('=')) continue;
       if (!is_long && word.size() != 2) continue;
       const Flag* const flag = is_long ? Find(word.substr(2)) : Find(word[1]);
       if (flag == nullptr || !flag->is_switch()) ++at;

@@ -75,7 +75,7 @@ std::string DecodeText(std::string_view bytes) {
 
 std::string_view HiddenMistake(std::string_view line) {
   const auto has = [line](std::string_view part) {
-    return line.find(part) != std::string_view::npos;
+    return line.contains(part);
   };
   if (has({"\0", 1})) return "has zero bytes, as UTF-16 does: save it as UTF-8";
   if (has("\u00a0")) return "has a no-break space, which is not a space";

@@ -156,7 +156,7 @@ bool LooksLikeJson(std::string_view head) {
     constexpr std::string_view kBeginnings[] = {"\n{\"", "\n[{", "\n[\n",
                                                 "\n[\r"};
     return std::ranges::any_of(kBeginnings, [head](std::string_view beginning) {
-      return head.find(beginning) != std::string_view::npos;
+      return head.contains(beginning);
     });
   }
   return head.find_first_not_of(" \t\r\n") == head.find_first_of("{[");
@@ -174,7 +174,7 @@ char CsvSeparator(std::string_view head, size_t columns, std::string* fitting) {
   for (const char c : head) {
     if (c == '"') quoted = !quoted;
     if (quoted) continue;
-    if (kSeparators.find(c) != std::string_view::npos) found += c;
+    if (kSeparators.contains(c)) found += c;
     if ((c == '\n' || c == '\r') && !found.empty()) break;
     if (c == '\n' && ++lines == kMostLines) break;
   }

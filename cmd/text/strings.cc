@@ -101,7 +101,7 @@ std::string ShellWord(std::string_view word) {
     return std::string(word);
   }
   const std::string printable = Printable(word, SIZE_MAX);
-  if (printable == word && word.find('\'') == std::string_view::npos) {
+  if (printable == word && !word.contains('\'')) {
     return "'" + printable + "'";
   }
   std::string quoted = "$'";

@@ -252,8 +252,7 @@ Status CheckExistence(Env* env, const server::NodeOptions& node,
 
 StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
                                             const DbOptions& options) {
-  if (!options.in_memory &&
-      (directory.empty() || directory.find('\0') != std::string::npos)) {
+  if (!options.in_memory && (directory.empty() || directory.contains('\0'))) {
     return InvalidArgumentError(
         "the store's directory is empty or has a NUL character");
   }

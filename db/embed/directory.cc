@@ -40,7 +40,7 @@ StatusOr<std::string> DescribeForeignStore(Env* env,
   // LMDB's magic number follows a page header of 12 to 24 bytes.
   ASSIGN_OR_RETURN(const std::string meta,
                    FirstBytes(env, JoinPath(directory, "data.mdb"), 28));
-  if (meta.find("\xde\xc0\xef\xbe") != std::string::npos) {
+  if (meta.contains("\xde\xc0\xef\xbe")) {
     return "an LMDB database (data.mdb)";
   }
   constexpr std::string_view kManifest = "MANIFEST-";

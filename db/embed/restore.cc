@@ -25,13 +25,11 @@
 namespace strata::embed {
 namespace {
 
-bool IsArchiveUrl(const std::string& source) {
-  return source.find("://") != std::string::npos;
-}
+bool IsArchiveUrl(const std::string& source) { return source.contains("://"); }
 
 Status CheckRestorePoint(const std::string& source,
                          const RestoreBackupOptions& options) {
-  if (source.empty() || source.find('\0') != std::string::npos) {
+  if (source.empty() || source.contains('\0')) {
     return InvalidArgumentError("the source is empty or has a NUL character");
   }
   if (options.to_revision && options.to_time) {

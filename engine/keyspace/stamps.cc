@@ -272,7 +272,7 @@ StatusOr<Revision> StampReader::FindWriter(const ChangeSelection& writer,
           {end, stored_end, TimeBlock::BaseOf(from) + TimeBlock::kRevisions});
       ASSIGN_OR_RETURN(const std::string_view bytes, BlockOf(from));
       if (block_ == nullptr || block_->base() != base_) {
-        if (bytes.find(name) == std::string_view::npos) from = stop;
+        if (!bytes.contains(name)) from = stop;
         if (from < stop && !TakeCached()) Parse();
       }
     }

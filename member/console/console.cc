@@ -97,7 +97,7 @@ bool IsBrowser(const rpc::HttpRequest& request) {
   const std::string* const accepted = request.Find("Accept");
   const std::string* const agent = request.Find("User-Agent");
   return request.method == "GET" && accepted != nullptr &&
-         accepted->find("text/html") != std::string::npos &&
+         accepted->contains("text/html") &&
          (agent == nullptr || !agent->starts_with("Java/"));
 }
 

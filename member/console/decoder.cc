@@ -54,8 +54,7 @@ StatusOr<nlohmann::json> Decoder::ParseRequest(const std::string& body) {
 Json Decoder::DescribeValue(const std::string& value, readable::Reveal reveal) {
   using Form = readable::Rendered::Form;
   if (!Reserve(readable::MemoryToRender(value))) {
-    if (reveal.secrets || value.find("Secret") == std::string::npos)
-      return Json::object();
+    if (reveal.secrets || !value.contains("Secret")) return Json::object();
     return {{"form", "kubernetes"},
             {"text",
              "This value may be a Secret, and decoding it needs more memory "

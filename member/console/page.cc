@@ -59,13 +59,13 @@ rpc::HttpResponse AnswerFile(const rpc::EmbeddedFile& file,
                   rpc::NoSniff()}};
   if (file.name == kPage) answer.headers.emplace_back("Link", Scripts());
   const std::string* const known = request.Find("If-None-Match");
-  if (known != nullptr && known->find(tag) != std::string::npos) {
+  if (known != nullptr && known->contains(tag)) {
     answer.status = 304;
     return answer;
   }
   answer.body = file.bytes;
   const std::string* const accepted = request.Find("Accept-Encoding");
-  if (accepted != nullptr && accepted->find("gzip") != std::string::npos) {
+  if (accepted != nullptr && accepted->contains("gzip")) {
     answer.headers.emplace_back("Content-Encoding", "gzip");
     answer.body = rpc::GzipCompress(answer.body);
   }

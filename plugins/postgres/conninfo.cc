@@ -66,7 +66,7 @@ std::string FindUnknownParameter(std::string_view connection) {
     const bool known = is_name && IsLibpqKeyword(name);
     if (is_name && !known && !in_secret) return name;
     in_secret = (in_secret && !known) || name.ends_with("password") ||
-                parameter.find('\'') != std::string::npos;
+                parameter.contains('\'');
   }
   return "";
 }
@@ -119,7 +119,7 @@ Status MalformedError(const std::string& detail) {
 
 Status CheckConnectionString(const std::string& connection) {
   STRATA_RETURN_IF_ERROR(LoadLibpq());
-  if (connection.find('\0') != std::string::npos) return MalformedError("");
+  if (connection.contains('\0')) return MalformedError("");
   const OwnedOptions options = ParseOptions(connection);
   if (options == nullptr) {
     const std::string unknown = FindUnknownParameter(connection);

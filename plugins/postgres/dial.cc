@@ -94,8 +94,7 @@ std::optional<Duration> ConnectTimeout(const Keywords& settings) {
 bool NeedsLookup(const Address& address) {
   const std::string& host = address.host;
   return address.hostaddr.empty() && !host.empty() && host[0] != '/' &&
-         host[0] != '@' && host.find(',') == std::string::npos &&
-         !IsNumericAddress(host);
+         host[0] != '@' && !host.contains(',') && !IsNumericAddress(host);
 }
 
 // The attempts to reach one address.
@@ -298,7 +297,7 @@ void Dialer::Search::Fail(Position at, Status error) {
   const Address& address = at->address;
   // Given a number, libpq does not name the host.
   const std::string text = error.message();
-  if (text.find(address.host) == std::string::npos) {
+  if (!text.contains(address.host)) {
     error = error.WithContext(address.host);
   }
   const bool may_pass = error.code() == Code::kUnavailable;
@@ -325,7 +324,7 @@ Status Dialer::Search::Failure() const {
     if (candidate.error.ok()) return Status::Ok();
     if (code == Code::kUnavailable) code = candidate.error.code();
     const std::string text = candidate.error.message();
-    if (errors.find(text) == std::string::npos) {
+    if (!errors.contains(text)) {
       errors += (errors.empty() ? "" : "; ") + text;
     }
   }

@@ -51,10 +51,10 @@ class Inflater {
 Status ErrorOf(int result, const z_stream& stream) {
   if (result == Z_BUF_ERROR) return InvalidArgumentError("unexpected EOF");
   const std::string_view why = stream.msg == nullptr ? "" : stream.msg;
-  if (why.find("header") != std::string_view::npos) {
+  if (why.contains("header")) {
     return InvalidArgumentError("gzip: invalid header");
   }
-  if (why.find("check") != std::string_view::npos) {
+  if (why.contains("check")) {
     return InvalidArgumentError("gzip: invalid checksum");
   }
   return InvalidArgumentError("flate: corrupt input before offset " +

@@ -145,9 +145,8 @@ void HttpLeaderClient::DescribeLease(
 Status PromoteError(const HttpResponse& response) {
   if (response.status == 404) return errors::MemberNotFound();
   if (response.status == 412) {
-    return response.body.find("in sync") != std::string::npos
-               ? errors::LearnerNotReady()
-               : errors::NotLearner();
+    return response.body.contains("in sync") ? errors::LearnerNotReady()
+                                             : errors::NotLearner();
   }
   std::string text = response.body;
   while (text.ends_with('\n')) text.pop_back();

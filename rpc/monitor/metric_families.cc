@@ -36,7 +36,7 @@ std::string NumberText(double value) {
 std::string Escape(std::string_view text, std::string_view escaped) {
   std::string result;
   for (const char c : text) {
-    if (escaped.find(c) != std::string_view::npos) result += '\\';
+    if (escaped.contains(c)) result += '\\';
     result += c == '\n' ? 'n' : c;
   }
   return result;

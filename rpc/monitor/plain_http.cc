@@ -32,7 +32,7 @@ constexpr int kMaxWaitingForReader = 4096;
 
 bool TakesGzip(const HttpRequest& request) {
   const std::string* const accepted = request.Find("Accept-Encoding");
-  return accepted != nullptr && accepted->find("gzip") != std::string::npos;
+  return accepted != nullptr && accepted->contains("gzip");
 }
 
 // Returns /health's reason for the first alarm that is not excluded, if any.

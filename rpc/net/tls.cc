@@ -52,9 +52,7 @@ const char* OpensslName(const std::string& name) {
 
 // Suites that begin with TLS_AES_ or TLS_CHACHA20_ belong to TLS 1.3, whose
 // suites are not configurable.
-bool IsTls13(const std::string& name) {
-  return name.find("_WITH_") == std::string::npos;
-}
+bool IsTls13(const std::string& name) { return !name.contains("_WITH_"); }
 
 int ProtocolVersion(TlsVersion version) {
   switch (version) {

@@ -53,7 +53,7 @@ void Pipeline::Answered(const std::string& url,
     options_.lost();
   }
   if (response.ok() && response->status == kForbidden &&
-      response->body.find("removed") != std::string::npos) {
+      response->body.contains("removed")) {
     options_.removed();
   }
   const MutexLock lock(&mutex_);

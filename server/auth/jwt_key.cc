@@ -81,7 +81,7 @@ std::string TidyPem(std::string_view text) {
 // Why `text` is not a key in PEM, to be appended to an error; empty if unknown.
 std::string WhyNoKey(std::string_view text) {
   const auto has = [text](std::string_view part) {
-    return text.find(part) != std::string_view::npos;
+    return text.contains(part);
   };
   if (has({"-\0-\0-", 5}) || has({"-\0\0\0-", 5})) {
     return ": the file is in UTF-16 or UTF-32; save it as UTF-8";

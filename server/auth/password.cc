@@ -26,9 +26,7 @@ std::string Crypt(std::string_view password, const std::string& setting) {
   return result;
 }
 
-bool HasZero(std::string_view password) {
-  return password.find('\0') != std::string_view::npos;
-}
+bool HasZero(std::string_view password) { return password.contains('\0'); }
 
 }  // namespace
 

@@ -133,7 +133,7 @@ bool ReportMayNameKeys(Env* env, const std::string& path) {
   constexpr uint64_t kReadBytesMax = 1 << 20;
   if (!env->Exists(path)) return false;
   const auto report = ReadFile(env, path, kReadBytesMax);
-  return !report.ok() || report->find("\"key\":") != std::string::npos;
+  return !report.ok() || report->contains("\"key\":");
 }
 
 }  // namespace

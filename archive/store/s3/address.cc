@@ -47,8 +47,8 @@ StatusOr<Address> ParseAddress(const std::string& what,
   const std::string default_port = scheme == "http" ? ":80" : ":443";
   Address address = {.host = Lower(rest.substr(0, slash)),
                      .path = rest.substr(slash)};
-  const bool has_port = !address.host.ends_with(']') &&
-                        address.host.find(':') != std::string::npos;
+  const bool has_port =
+      !address.host.ends_with(']') && address.host.contains(':');
   address.url = scheme + "://" + address.host + (has_port ? "" : default_port);
   if ((scheme != "http" && scheme != "https") || address.host.empty() ||
       address.host.starts_with(':') || address.host.ends_with(':') ||

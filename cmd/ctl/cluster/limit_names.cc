@@ -56,7 +56,7 @@ std::string DoubtAboutPrefix(std::string_view prefix) {
 std::string DoubtAboutCaller(Context& context, std::string_view caller) {
   if (caller == server::kEveryCaller) return "";
   const std::string name(caller.substr(caller.find(':') + 1));
-  if (name.find('*') != std::string::npos) {
+  if (name.contains('*')) {
     return "a name is no pattern; for all callers, use --caller '*'";
   }
   if (caller.starts_with(server::kUserCaller))

@@ -74,7 +74,7 @@ std::string ProblemIn(const Probe& probe) {
   const std::string self =
       "memberID:" + std::to_string(probe.status.header().member_id()) + " ";
   for (const std::string& error : probe.status.errors()) {
-    if (error.starts_with(self) && error.find("CORRUPT") != std::string::npos) {
+    if (error.starts_with(self) && error.contains("CORRUPT")) {
       return "it has raised the CORRUPT alarm";
     }
   }

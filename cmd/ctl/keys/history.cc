@@ -85,7 +85,7 @@ void AddHistoryCommand(Command* root) {
   command->yields_abbreviations = true;
   history::AddLogFlags(arguments.get(), &command->flags);
   const auto set_user = [root, arguments](const std::string& name) {
-    if (name.find(':') != std::string::npos) {
+    if (name.contains(':')) {
       return root->flags.Find("user")->SetAsPflag(name);
     }
     arguments->user = name;

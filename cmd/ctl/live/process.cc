@@ -70,7 +70,7 @@ line::Outcome RunProgram(
                    Pointers(words).data(), Pointers(environment).data());
   posix_spawn_file_actions_destroy(&files);
   if (error == ENOENT) {
-    const bool path = words[0].find('/') != std::string::npos;
+    const bool path = words[0].contains('/');
     return path ? NotFoundError("fork/exec " + words[0] +
                                 ": no such file or directory")
                 : NotFoundError("exec: " + Quoted(words[0]) +

@@ -38,8 +38,7 @@ void JsonWriter::AddString(std::string_view text) {
       text_ += '\\';
       text_ += kNames[at];
     } else if ((size == 1 && first < ' ') ||
-               (escape_ == Escape::kAsGo &&
-                kOfHtml.find(first) != std::string_view::npos)) {
+               (escape_ == Escape::kAsGo && kOfHtml.contains(first))) {
       char code[8];
       std::snprintf(code, sizeof code, "\\u%04x", first);
       text_ += code;

@@ -51,8 +51,7 @@ Status CheckCommonName(const std::string& name) {
 }
 
 Status CheckFileStem(const std::string& name) {
-  if (!name.empty() && !name.starts_with('.') &&
-      name.find('/') == std::string::npos) {
+  if (!name.empty() && !name.starts_with('.') && !name.contains('/')) {
     return Status::Ok();
   }
   return InvalidArgumentError("the name " + Quoted(name) +

@@ -119,7 +119,7 @@ StatusOr<std::unique_ptr<client::Channel>> ConnectTo(
                 .cert_file = options.cert,
                 .key_file = options.key};
   if (!options.insecure_transport && client.tls.empty() &&
-      endpoint.find("://") == std::string::npos) {
+      !endpoint.contains("://")) {
     client.endpoints = {"https://" + endpoint};
   }
   client.token.clear();

@@ -78,7 +78,7 @@ StatusOr<Revision> LastDeletion(Cluster* cluster, const std::string& key,
   std::string text = "the cluster's history has no deletion of it";
   if (const std::string gap = DescribeGap(*at.db, key); !gap.empty())
     text += ": " + gap + "; pass --archive URL to search the archive";
-  if (key.find("/namespaces/") != std::string::npos)
+  if (key.contains("/namespaces/"))
     text += "; if only its objects are gone, pass --to";
   return NotFoundError(text);
 }

@@ -31,7 +31,7 @@ line::Outcome RevertOnCluster(Context& context,
   if (!problem.empty()) return line::Outcome::BadArguments(problem);
   // A user who takes --user for a selection would revert everybody's work.
   if (arguments->selects_everybody() &&
-      context.connection_arguments.find(" --user ") != std::string::npos) {
+      context.connection_arguments.contains(" --user ")) {
     return line::Outcome::BadArguments(
         "--user is your login; pass --made-by-user to select whose changes to "
         "revert, or add --until now for everybody's");

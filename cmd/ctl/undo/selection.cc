@@ -47,8 +47,7 @@ std::string Selection::Arguments() const {
   if (kubernetes) text += " --kubernetes";
   // Kinds are joined by commas, since a second word would be a name.
   for (const std::string& name : names) {
-    const bool joins =
-        &name != &names.front() && name.find('/') == std::string::npos;
+    const bool joins = &name != &names.front() && !name.contains('/');
     text += (joins ? "," : " ") + ShellWord(name);
   }
   if (root != kDefaultRoot) text += " --etcd-prefix " + ShellWord(root);
@@ -95,7 +94,7 @@ bool Selection::Contains(const KeyValue& kv) const {
     if (!selector.Contains(kv.key)) return false;
     const auto key = readable::ParseObjectKey(root, kv.key);
     if (selector.space().empty() || key->space.empty()) return true;
-    if (key->name.find('/') != std::string_view::npos) return false;
+    if (key->name.contains('/')) return false;
     // An extension API server may lay out its keys differently, so the object's
     // own metadata decides if it is readable.
     const readable::Tree object = readable::DecodeStored(kv.value);

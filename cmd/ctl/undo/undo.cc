@@ -34,7 +34,7 @@ void AddSelectionFlags(UndoFlags* undo, Flags* flags) {
       "KIND NAME or KIND/NAME, as in kubectl",
       [selection](const std::string& name) {
         if (name.empty() || Printable(name, name.size()) != name ||
-            name.find('/') != std::string::npos) {
+            name.contains('/')) {
           return InvalidArgumentError("it is not a valid namespace name");
         }
         selection->spaces.push_back(name);

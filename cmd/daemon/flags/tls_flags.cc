@@ -16,9 +16,7 @@ constexpr std::string_view kOfGoAlone[] = {
     "TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA"};
 
 // TLS 1.3 suites begin with TLS_AES_ or TLS_CHACHA20_ and are not configurable.
-bool IsTls13(const std::string& name) {
-  return name.find("_WITH_") == std::string::npos;
-}
+bool IsTls13(const std::string& name) { return !name.contains("_WITH_"); }
 
 void AddSanFlags(TlsFlags* tls, line::Flags* flags) {
   bool* const skip = &tls->skip_client_san_verification;

@@ -38,8 +38,7 @@ StatusOr<std::string> SqlitePathOf(std::string_view endpoint) {
   }
   if (postgres::IsUri(endpoint) || endpoint.find('=') < endpoint.find(':'))
     return std::string();
-  if (endpoint.find(":/") == std::string_view::npos)
-    return std::string(endpoint);
+  if (!endpoint.contains(":/")) return std::string(endpoint);
   return InvalidArgumentError(
       "KINE_URL must begin with postgres:// or sqlite://, or be the path of an "
       "SQLite file");

@@ -148,11 +148,9 @@ Status FieldDecoder::CheckIsText(const text::RowReader& file,
     return InvalidArgumentError(QuotedShort(field) +
                                 " looks like a database's form of bytes" +
                                 Advice("hex"));
-  } else if (file.has_tabs() && field.find('\\') != std::string_view::npos &&
-             FromEscapes(field)) {
+  } else if (file.has_tabs() && field.contains('\\') && FromEscapes(field)) {
     return LooksEscaped(field);
-  } else if (field.find("\\x") != std::string_view::npos &&
-             FromEscapes(field)) {
+  } else if (field.contains("\\x") && FromEscapes(field)) {
     any_escaped_ = true;
   }
   all_sql_ &= !file.is_json() && field.size() > 1 && field.starts_with('\'') &&
@@ -171,8 +169,7 @@ Status FieldDecoder::CheckIsText(const text::RowReader& file,
 
 StatusOr<std::optional<std::string>> FieldDecoder::DecodeMember(
     const text::RowReader& file, const std::string& field) const {
-  if (encoding_ == "text" || field.find('\\') == std::string::npos)
-    return std::optional(field);
+  if (encoding_ == "text" || !field.contains('\\')) return std::optional(field);
   std::optional<std::string> plain = FromEscapes(field);
   if (encoding_.empty()) {
     if (file.has_tabs() && (plain || field == "\\N"))

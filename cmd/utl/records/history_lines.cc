@@ -294,8 +294,7 @@ StatusOr<int64_t> HistoryReader::MicrosOf(const text::DataRow::Field& time) {
   std::optional<int64_t> micros = UnixMicros(word);
   std::optional<int64_t> nanos = micros ? std::nullopt : ParseTimestamp(word);
   if (!micros && !nanos) {
-    nanos = ParseTimestamp(
-        word + (word.find(':') == std::string::npos ? "T00:00:00Z" : "Z"));
+    nanos = ParseTimestamp(word + (!word.contains(':') ? "T00:00:00Z" : "Z"));
     if (nanos && layout_.time_zone.empty())
       return InvalidArgumentError("the time " + QuotedShort(word) +
                                   " has no zone; pass --time-zone utc, as for "

@@ -19,18 +19,17 @@ std::optional<Operation> OperationOfWord(const std::string& word) {
       {Operation::kDelete,
        " 1 true t yes y - d del delete deleted destroy destroyed remove "
        "removed "}};
-  if (word.find(' ') != std::string::npos) return std::nullopt;
+  if (word.contains(' ')) return std::nullopt;
   const std::string padded = " " + word + " ";
   for (const auto& [operation, words] : kWords) {
-    if (words.find(padded) != std::string_view::npos) return operation;
+    if (words.contains(padded)) return operation;
   }
   return std::nullopt;
 }
 
 bool IsNamedLikeFlag(const std::string& name) {
-  return name.find("del") != std::string::npos ||
-         name.find("remov") != std::string::npos ||
-         name.find("tombstone") != std::string::npos;
+  return name.contains("del") || name.contains("remov") ||
+         name.contains("tombstone");
 }
 
 }  // namespace

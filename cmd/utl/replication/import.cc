@@ -100,7 +100,7 @@ Status ImportStore(const Context& context, const ImportOptions& options,
 }
 
 line::Outcome RunImport(const Context& context, const ImportOptions& options) {
-  if (options.source.find("://") != std::string::npos) {
+  if (options.source.contains("://")) {
     return InvalidArgumentError(
         "SOURCE must be a data directory or a snapshot file. Restore an "
         "archive with `stratautl archive restore` first; for kine, use "
