@@ -1,8 +1,13 @@
 #ifndef STRATA_BASE_MUTEX_H_
 #define STRATA_BASE_MUTEX_H_
 
+#include <pthread.h>
+
+#include <algorithm>
 #include <chrono>
-#include <condition_variable>
+#include <condition_variable>  // for programs that get it through this header
+#include <cstdint>
+#include <ctime>
 #include <mutex>
 #include <shared_mutex>
 
@@ -89,26 +94,43 @@ class CAPABILITY("mutex") SharedMutex {
 // the condition in a loop:
 //
 //   while (!ready_) changed_.Wait(&mutex_);
+//
+// This is no std::condition_variable, because a libstdc++ that was built for an
+// old glibc measures its timeouts by the wall clock. If that clock then steps
+// back by an hour, every timer is an hour late.
 class CondVar {
  public:
+  CondVar() {
+    pthread_condattr_t attributes;
+    pthread_condattr_init(&attributes);
+    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+    pthread_cond_init(&changed_, &attributes);
+    pthread_condattr_destroy(&attributes);
+  }
+  ~CondVar() { pthread_cond_destroy(&changed_); }
+  CondVar(const CondVar&) = delete;
+  CondVar& operator=(const CondVar&) = delete;
+
   void Wait(Mutex* mutex) REQUIRES(mutex) {
-    std::unique_lock<std::mutex> lock(mutex->mutex_, std::adopt_lock);
-    changed_.wait(lock);
-    lock.release();  // the caller's again
+    pthread_cond_wait(&changed_, mutex->mutex_.native_handle());
   }
   // False if `timeout` has passed.
   bool WaitFor(Mutex* mutex, std::chrono::nanoseconds timeout) REQUIRES(mutex) {
-    std::unique_lock<std::mutex> lock(mutex->mutex_, std::adopt_lock);
-    const bool in_time =
-        changed_.wait_for(lock, timeout) == std::cv_status::no_timeout;
-    lock.release();
-    return in_time;
+    using std::chrono::nanoseconds;
+    constexpr int64_t kSecond = 1'000'000'000;
+    const nanoseconds now = std::chrono::steady_clock::now().time_since_epoch();
+    const nanoseconds end =
+        now + std::clamp(timeout, nanoseconds(0), nanoseconds::max() - now);
+    const timespec deadline = {end.count() / kSecond, end.count() % kSecond};
+    return pthread_cond_timedwait(&changed_, mutex->mutex_.native_handle(),
+                                  &deadline) == 0 &&
+           std::chrono::steady_clock::now().time_since_epoch() < end;
   }
-  void Notify() { changed_.notify_one(); }
-  void NotifyAll() { changed_.notify_all(); }
+  void Notify() { pthread_cond_signal(&changed_); }
+  void NotifyAll() { pthread_cond_broadcast(&changed_); }
 
  private:
-  std::condition_variable changed_;
+  pthread_cond_t changed_;
 };
 
 }  // namespace strata

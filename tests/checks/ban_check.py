@@ -49,6 +49,9 @@ BANS = [
         "Loop::After (base/loop.h)"),
     Ban(r"\bstd::(thread|jthread|async)\b(?!::)|\bpthread_create\b", MAINS + PLUGIN_SYSTEM,
         "a Loop (base/loop.h)"),
+    # Their timeouts may follow the wall clock.
+    Ban(r"\bstd::(condition_variable\w*|\w*timed_mutex)\b", ("tests/", "rpc/testing/", "rpc/peer/testing/"),
+        "CondVar (base/mutex.h)"),
     Ban(r"\bstd::(random_device|mt19937\w*|default_random_engine)\b|" +
         call("rand|srand|drand48|getrandom"), MAINS,
         "Random with a seed passed in (base/random.h)"),
