@@ -301,9 +301,10 @@ int pthread_cond_clockwait(pthread_cond_t* condition, pthread_mutex_t* mutex,
                            clockid_t clock, const timespec* time) {
   return AwaitCondition(condition, mutex, TimeUntil(clock, *time));
 }
+// Its callers, CondVar and Asio, give their conditions the monotonic clock.
 int pthread_cond_timedwait(pthread_cond_t* condition, pthread_mutex_t* mutex,
                            const timespec* time) {
-  return AwaitCondition(condition, mutex, TimeUntil(CLOCK_REALTIME, *time));
+  return AwaitCondition(condition, mutex, TimeUntil(CLOCK_MONOTONIC, *time));
 }
 int pthread_cond_signal(pthread_cond_t* condition) noexcept {
   if (host != nullptr) host->Wake(condition, 1);
