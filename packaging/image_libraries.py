@@ -10,6 +10,8 @@ import subprocess
 import sys
 from collections.abc import Iterable
 
+import make_wheel
+
 HERE = pathlib.Path(__file__).absolute().parent
 _ROWS = re.findall(r"^[a-z].*", (HERE / "image_packages.txt").read_text(encoding="utf-8"), re.MULTILINE)
 _COLUMN = 0 if platform.freedesktop_os_release().get("VERSION_CODENAME") == "bookworm" else -1
@@ -54,9 +56,8 @@ def libraries(architecture: str, programs: list[pathlib.Path]) -> dict[str, byte
     if not loaders:  # only static programs
         return {}
     available = _available(architecture)
-    for program in programs:
-        if runtime := _output(HERE / "cxx_runtime", program).strip():
-            available["libstdc++.so.6"] = pathlib.Path(runtime)
+    runtimes = {pathlib.Path(path) for program in programs for path in _output(HERE / "cxx_runtime", program).split()}
+    available |= {"libstdc++.so.6": runtime for runtime in runtimes}
     places = {pathlib.PurePath(path).name: path for path in loaders}
     found: dict[str, bytes] = {}
     left = [LIBPQ, *places, *(name for program in programs for name in _needed(program))]
@@ -66,8 +67,9 @@ def libraries(architecture: str, programs: list[pathlib.Path]) -> dict[str, byte
         if name not in available:
             sys.exit(f"the image for {architecture} needs {name}; add its package to packaging/image_packages.txt")
         if place not in found:
-            found[place] = available[name].read_bytes()
-            left += _needed(available[name])
+            file = available[name]
+            found[place] = make_wheel.stripped(file) if file in runtimes else file.read_bytes()
+            left += _needed(file)
     return found
 
 

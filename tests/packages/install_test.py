@@ -202,13 +202,15 @@ class DebTest(unittest.TestCase):
                 self.assertRegex(listed, rf"/usr/share/bash-completion/completions/{program.name}\n")
 
     def check_runtime(self, folder: pathlib.Path, version: str) -> None:
-        """The programs start on a system that has only Debian's libraries, which may be older than the compiler's."""
+        """The programs load no C++ runtime but Debian's or their own, because another system may have no other."""
         root = folder / "programs"
         for name in "strata-server", "strata-client":
             run("dpkg-deb", "--extract", folder / f"{name}_{version}_amd64.deb", root)
         for program in PROGRAMS:
-            if "san.so" not in run("readelf", "--dynamic", program):
-                run("/lib64/ld-linux-x86-64.so.2", "--inhibit-cache", root / "usr/bin" / program.name, "--help")
+            loaded, = re.findall(r"libstdc\+\+\.so\.6 => (\S+)", run("ldd", root / "usr/bin" / program.name))
+            runtime = pathlib.Path(loaded).resolve()
+            if not runtime.is_relative_to(root.resolve()):
+                run("dpkg", "--search", runtime)
 
     def check_python_package(self, folder: pathlib.Path, version: str) -> None:
         """It works with the runtime package alone."""
