@@ -6,6 +6,7 @@
 #include <sched.h>
 #include <semaphore.h>
 #include <sys/random.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -354,6 +355,15 @@ int nanosleep(const timespec* duration, timespec* left) {
 
 int sched_yield() noexcept {
   if (current_thread != nullptr) host->Sleep({});
+  return 0;
+}
+
+// The store changes its reads once a thread has waited for the real disk, which
+// happens here only when the kernel loads this program's code.
+int getrusage(int who, rusage* usage) noexcept {
+  if (host == nullptr)
+    return static_cast<int>(syscall(SYS_getrusage, who, usage));
+  *usage = {};
   return 0;
 }
 

@@ -13,6 +13,12 @@ def run(*arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([WHOLE, *arguments], capture_output=True, text=True, errors="replace", check=False)
 
 
+def evict(path: str) -> None:
+    """Makes the next run read this program from the disk, which must not change what it does."""
+    with open(path, "rb") as file:
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 class WholeTest(unittest.TestCase):
 
     def test_nothing_is_wrong_and_every_pair_is_reached(self) -> None:
@@ -24,6 +30,7 @@ class WholeTest(unittest.TestCase):
     def test_a_seed_repeats_its_run(self) -> None:
         for site in SEEDS:
             with self.subTest(site):
+                evict(WHOLE)
                 first, again = (run(site, "--seeds=4", "--trace").stdout for _ in range(2))
                 self.assertGreater(first.count("\n"), 1000)
                 self.assertTrue(first == again, "the traces differ")
