@@ -23,7 +23,7 @@ BAZEL = os.environ.get("BAZEL", "bazel")
 
 # Two concurrent compilations of PROBE take PROBE_SECONDS on the machine that timed the stages.
 PROBE = 'std::regex pattern("a");'
-PROBE_SECONDS = 3.5
+PROBE_SECONDS = 5.0
 # A stage that overruns the deadline fails the run, so its estimate allows for a machine that becomes busy.
 MARGIN = 1.4
 
