@@ -46,7 +46,7 @@ Figure = Callable[[str, str, str], float]
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--history-changes", type=int, default=300_000,
-                        help=f"for the section history, which also runs once with {GROWTH} times as many")
+                        help=f"for the section history; history growth also runs once with {GROWTH} times as many")
 
 
 def medians_of(report: Any) -> Figure:
@@ -87,25 +87,40 @@ def parse(section: str, shape: str, title: str = REPEATED) -> Cells:
     return by_row(tables_in(section)[f"{SHAPES[shape]}, {title}"], ROWS)
 
 
+def versions(report: Any) -> str:
+    settings = settings_of(report)
+    return ", ".join(settings[engine].split(",")[0] + " (assertions on)" * ("with assertions" in settings[engine])
+                     for engine in ("strata", "sqlite", "rocksdb", "lmdb") if engine in settings) + "."
+
+
 def measure(args: argparse.Namespace) -> str:
     changes = args.history_changes
     report = saved_report(args, "history", lambda: ["history", f"--operations={changes}", f"--rounds={args.rounds}"])
     usual = medians_of(report)
-    large = medians_of(saved_report(args, "history-growth", lambda: [
-        "history", f"--operations={GROWTH * changes}", "--rounds=1", f"--engine={','.join(COMPARED)}",
-        f"--rows={','.join([*READS, 'page-floor', 'undo'])}"]))
 
     def first(row: str, shape: str, engine: str) -> float:
         return usual(f"{row}-first", shape, engine)
 
-    settings = settings_of(report)
-    peers = (settings[engine].split(",")[0] + " (assertions on)" * ("with assertions" in settings[engine])
-             for engine in ("sqlite", "rocksdb", "lmdb"))
-    parts = [bullets([f"Each store holds {changes:,} changes. The slowdown comes from one round with "
-                      f"{GROWTH * changes:,} changes.", circumstances(report), f"{', '.join(peers)}."])]
+    parts = [bullets([f"Each store holds {changes:,} changes.", circumstances(report), versions(report)])]
     for shape, name in SHAPES.items():
         parts += [f"### {name}", table_of(REPEATED, usual, shape, ROWS, ENGINES),
-                  table_of(FIRST, first, shape, READS, COMPARED), table_of_growth(usual, large, shape)]
+                  table_of(FIRST, first, shape, READS, COMPARED)]
     references = ([label, *(with_unit(rounded(usual(row, shape, engine)), unit) for shape in SHAPES)]
                   for label, row, engine, unit in REFERENCES)
     return "\n\n".join([*parts, "### Sizes and floors", table(references, ["For comparison", *SHAPES.values()])])
+
+
+def measure_growth(args: argparse.Namespace) -> str:
+    """Measures both sizes itself, because a ratio means nothing if its figures come from different machines."""
+    def report_of(name: str, changes: int, rounds: int) -> Any:
+        return saved_report(args, name, lambda: [
+            "history", f"--operations={changes}", f"--rounds={rounds}", f"--engine={','.join(COMPARED)}",
+            f"--rows={','.join([*READS, 'page-floor', 'undo'])}"])
+
+    changes = args.history_changes
+    usual = report_of("history-short", changes, args.rounds)
+    large = report_of("history-long", GROWTH * changes, 1)
+    notes = [f"The short history has {changes:,} changes. The long one has {GROWTH * changes:,}, and gets only one "
+             "round.", circumstances(usual), versions(usual)]
+    return "\n\n".join([bullets(notes),
+                        *(table_of_growth(medians_of(usual), medians_of(large), shape) for shape in SHAPES)])

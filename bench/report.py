@@ -96,6 +96,7 @@ SECTIONS: dict[str, Callable[[ServerTables], str]] = {
     "tuning": lambda tables: tuning_table.measure(tables.args),
     "threads": lambda tables: threads_table.measure(tables.args, describe_machine()),
     "history": lambda tables: history_table.measure(tables.args),
+    "history growth": lambda tables: history_table.measure_growth(tables.args),
     "embedded": lambda tables: embedded_table.measure(tables.args),
     "postgres": lambda tables: postgres_compare.measure(tables.args),
     "kubernetes on postgres": lambda tables: postgres_kubernetes.measure(tables.args),

@@ -38,7 +38,8 @@ SMALL = ["--rounds=1", "--seconds=0.05", "--keys=20", "--large-keys=100", "--nod
          "--trial-seconds=0.1", "--compact-seconds=0.1", "--pods-size=1MB", "--pods-etcd-size", "--pods-rate=100",
          "--search-steps=1", "--step-seconds=0.2", "--failovers=1", "--history-changes=20"]
 # The other sections with servers use the same code as the cost.
-SECTIONS = ["threads", "history", "setup", "cost", "kubernetes", "pods", "failover", "large store", "backup"]
+SECTIONS = ["threads", "history", "history growth", "setup", "cost", "kubernetes", "pods", "failover", "large store",
+            "backup"]
 PAGE, README = ((TOP / path).read_text() for path in ("docs/benchmarks.md", "README.md"))
 
 
@@ -70,6 +71,7 @@ class ReportTest(unittest.TestCase):
         self.assertEqual(crowded_cells(page.read_text()), [])
         self.assertRegex(new["threads"], r"Create a view, and get +\| +[\d.,]+ µs (\| +[\d.,]+× ){3}\|\n")
         self.assertRegex(new["history"], r"as it was at some time +(\| +[\d.,]+ µs ){5}\| +[\d.,]+× \|\n")
+        self.assertRegex(new["history growth"], r"(?s)long one has 200,.*as it was at some time +(\| +[\d.,]+× ){4}\|\n")
         self.assertRegex(new["cost"], r"Put, three members +(\| +[\d.,]+( µs|×) ){4}\|\n")
         self.assertRegex(new["failover"], r"\n\nMeasured on \d{4}-\d\d-\d\d, against etcd 3\.5\S*: \d+ cores")
         self.assertEqual((folder / "cost.svg").read_text().count("<rect"), 1 + 2 * len(server_tables.CPU_COSTS))
