@@ -280,8 +280,10 @@ void Cluster::ApplyEntry(Node* node, const Entry& entry) {
 void Cluster::SaveSnapshot(MemberId id, uint64_t keep) {
   Node& it = node(id);
   const LogIndex applied = it.machine.applied;
-  // Snapshot only entries that are also in the log on disk.
-  if (applied > it.disk.LastIndex() || applied > it.raft->log().stable() ||
+  // Snapshot only entries that are also in the log on disk. During a restore,
+  // stable() is the new snapshot's index, and says nothing about that log.
+  const Log& log = it.raft->log();
+  if (log.restoring() || applied > log.stable() ||
       applied <= it.disk.snapshot().metadata.index) {
     return;
   }
