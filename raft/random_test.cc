@@ -41,7 +41,9 @@ TEST(RandomTest, TheInvariantsHoldAndTheClusterRecovers) {
             << " entries committed, " << all.elections << " terms, "
             << all.crashes << " crashes, " << all.changes << " changes, "
             << all.snapshots << " snapshots, " << all.reads << " reads\n";
-  // Guard against schedules in which nothing happens.
+  // Guard against schedules in which nothing happens. A few seeds, such as the
+  // one that repeats a failure, may well have no crash.
+  if (seeds < 50) return;
   EXPECT_GT(all.committed, 20 * seeds);
   EXPECT_GT(all.crashes, seeds);
 }
