@@ -3,7 +3,13 @@
 // RC_PARAMS="max_success=10000 seed=7" runs it longer, or repeats a run.
 
 #include <gtest/gtest.h>
+
+// RapidCheck uses std::aligned_storage, which C++23 deprecates. Clang warns of
+// that even in a system header.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 #include <rapidcheck/gtest.h>
+#pragma GCC diagnostic pop
 
 #include <map>
 #include <memory>

@@ -1,7 +1,13 @@
 // Whatever is put, deleted, compacted, frozen and merged, the key index knows
 // each key at each revision as a list of all changes would.
 #include <gtest/gtest.h>
+
+// RapidCheck uses std::aligned_storage, which C++23 deprecates. Clang warns of
+// that even in a system header.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 #include <rapidcheck/gtest.h>
+#pragma GCC diagnostic pop
 
 #include "engine/testing/index_model.h"
 #include "tests/plants/planted.h"
