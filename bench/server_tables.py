@@ -237,12 +237,13 @@ class ServerTables:
                 searches[KEPT_SEARCH] = self.search_with_rules(found["Strata"])
             for label, search in searches.items():
                 ratio = search.ratio_to(found.get("etcd", Search())) if label.startswith("Strata") else "-"
-                rows.append([label, *search.cells(), ratio])
+                rows.append([label, *search.cells(), *([ratio] if args.etcd else [])])
                 caveats += [bullet(f"*{label}*: {search.caveat()}.")] if search.caveat() else []
         flags = [f"{who} ran with `{text}`." for who, text in (("Both servers", args.kubernetes_flags),
                                                                ("Strata", args.kubernetes_strata_flags)) if text]
+        header = ["Server", PASSED, FAILED, SEARCH_CPU_TIME, *(["Nodes ÷ etcd's"] if args.etcd else [])]
         return "\n\n".join(filter(None, [
-            table(rows, ["Server", PASSED, FAILED, SEARCH_CPU_TIME, "Nodes ÷ etcd's"]), "\n".join(caveats),
+            table(rows, header), "\n".join(caveats),
             paragraph(f"Each run lasts {args.step_seconds:g} s. The load compacts the store every",
                       f"{args.compact_seconds:g} s. Before a run, it writes two such intervals of history, so that the",
                       "run begins with a compaction. The generated pods compress about as well as real ones.",
