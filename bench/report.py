@@ -52,20 +52,18 @@ def describe_machine() -> str:
 
 
 def provenance(args: argparse.Namespace, name: str) -> str:
-    """Sections are measured one by one, so each says when and where."""
-    peer = f", against etcd {etcd_version(args)}" if args.etcd and name in AGAINST_ETCD else ""
-    return paragraph(f"Measured on {today()}{peer}: {describe_machine()}.")
+    """Sections are measured one by one, so each says when, where and with which release."""
+    peer = f", against etcd {version_of(args.etcd)}" if args.etcd and name in AGAINST_ETCD else ""
+    return paragraph(f"Measured on {today()} with Strata {version_of(args.stratad)}{peer}: {describe_machine()}.")
 
 
 def today() -> str:
     return f"{datetime.datetime.now(datetime.timezone.utc):%Y-%m-%d}"
 
 
-def etcd_version(args: argparse.Namespace) -> str:
-    if not args.etcd:
-        return ""
-    return subprocess.run([args.etcd, "--version"], capture_output=True, text=True,
-                          check=True).stdout.splitlines()[0].split()[-1]
+def version_of(server: str) -> str:
+    """Both stratad and etcd end the first line of --version with their version."""
+    return subprocess.check_output([server, "--version"], text=True).splitlines()[0].split()[-1]
 
 
 def setup(args: argparse.Namespace) -> str:
@@ -74,7 +72,7 @@ def setup(args: argparse.Namespace) -> str:
     rows = [("Date", today()), ("Machine", machine),
             ("Disk", f"overwriting 2,300 bytes and syncing them takes {disk['log sync p50']:,.0f} µs"),
             ("Load", f"{args.keys:,} keys; each row is the median of {args.rounds} × {args.seconds:g} s"),
-            ("etcd", etcd_version(args)), ("Note", args.note)]
+            ("etcd", args.etcd and version_of(args.etcd)), ("Note", args.note)]
     return "\n".join(bullet(f"{name}: {value}") for name, value in rows if value)
 
 
@@ -192,7 +190,7 @@ def main() -> None:
                 args.page.with_name(records_table.PLOT).write_bytes((args.out / records_table.PLOT).read_bytes())
             if name == "cost" and args.etcd:
                 args.page.with_name("cost.svg").write_text(cost_plot.draw(text), encoding="utf-8")
-                cost = headlines.cost(text, os.cpu_count() or 1, args.keys, etcd_version(args))
+                cost = headlines.cost(text, os.cpu_count() or 1, args.keys, version_of(args.etcd))
                 write_section(args.readme, name, cost)
             if name in headlines.OF_SECTION and (headline := headlines.OF_SECTION[name](text)):
                 write_section(args.readme, name, headline)

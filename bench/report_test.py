@@ -30,6 +30,7 @@ import size_plot  # noqa: E402
 import stores_plot  # noqa: E402
 import tuning_table  # noqa: E402
 from records_table import Verdict  # noqa: E402
+from report import version_of  # noqa: E402
 from tables import parse_table, section_of, table, tables_in  # noqa: E402
 
 PROGRAMS = [f"--{flag}={os.path.abspath(path)}"
@@ -71,9 +72,11 @@ class ReportTest(unittest.TestCase):
         self.assertEqual(crowded_cells(page.read_text()), [])
         self.assertRegex(new["threads"], r"Create a view, and get +\| +[\d.,]+ µs (\| +[\d.,]+× ){3}\|\n")
         self.assertRegex(new["history"], r"as it was at some time +(\| +[\d.,]+ µs ){5}\| +[\d.,]+× \|\n")
-        self.assertRegex(new["history growth"], r"(?s)long one has 200,.*as it was at some time +(\| +[\d.,]+× ){4}\|\n")
+        self.assertRegex(new["history growth"], r"(?s)long one has 200,.*at some time +(\| +[\d.,]+× ){4}\|\n")
         self.assertRegex(new["cost"], r"Put, three members +(\| +[\d.,]+( µs|×) ){4}\|\n")
-        self.assertRegex(new["failover"], r"\n\nMeasured on \d{4}-\d\d-\d\d, against etcd 3\.5\S*: \d+ cores")
+        self.assertRegex(new["failover"], r"\n\nMeasured on [\d-]{10} with Strata \S+, against etcd 3\.5\S*: \d+ cores")
+        for name in "history", "history growth", "cost", "kubernetes":
+            self.assertIn(f"Strata {version_of(sys.argv[2])}", " ".join(new[name].split()))
         self.assertEqual((folder / "cost.svg").read_text().count("<rect"), 1 + 2 * len(server_tables.CPU_COSTS))
         written = {name: " ".join(text.split()) for name, text in sections(readme.read_text()).items()}
         self.assertRegex(written["cost"], r"where etcd 3\.5\S* takes [\d.,]+ µs.* hold 20 keys")
@@ -238,6 +241,16 @@ class HeadlinesTest(unittest.TestCase):
         self.assertRegex(headline(100, 40), "of 100 Kubernetes nodes.* etcd carried 40 nodes.*30 days.* of 9 s")
         self.assertNotIn("etcd", headline(100, 0))
         self.assertRegex(headline(0, 0), r"did not carry .* of 125 Kubernetes nodes\. Each figure")
+
+    def test_without_etcd_the_kubernetes_table_has_no_comparison(self) -> None:
+        tables = server_tables.ServerTables(argparse.Namespace(
+            stratad="stratad", etcd="", nodes=[1, 0, 0, 0], step_seconds=9, compact_seconds=3, kubernetes_flags="",
+            kubernetes_strata_flags=""))
+        tables.search = lambda name, members, nodes: server_tables.Search(100, 125)
+        tables.search_with_rules = lambda plain: plain
+        section = tables.kubernetes()
+        self.assertNotIn("etcd", section)
+        self.assertIn("of 100 Kubernetes nodes", " ".join(headlines.kubernetes(section).split()))
 
     def test_a_bar_is_as_long_as_its_figure(self) -> None:
         plot = stores_plot.draw("title", [stores_plot.Panel("get", " µs", {"Strata": "500", "LMDB": "2,000"})])
