@@ -4,8 +4,7 @@ import statistics
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from embedded_table import settings_of
-from records_table import Labels, bullets, by_row, circumstances, saved_report
+from records_table import Labels, bullets, by_row, circumstances, saved_report, versions
 from tables import Cells, table, tables_in, with_unit
 
 ENGINES = {"strata": "Strata", "uncompacted": "Strata, uncompacted", "sqlite": "SQLite", "rocksdb": "RocksDB",
@@ -85,12 +84,6 @@ def table_of_growth(usual: Figure, large: Figure, shape: str) -> str:
 def parse(section: str, shape: str, title: str = REPEATED) -> Cells:
     """The cells of one table in what `measure` returned, by the row of stratabench and the column."""
     return by_row(tables_in(section)[f"{SHAPES[shape]}, {title}"], ROWS)
-
-
-def versions(report: Any) -> str:
-    settings = settings_of(report)
-    return ", ".join(settings[engine].split(",")[0] + " (assertions on)" * ("with assertions" in settings[engine])
-                     for engine in ("strata", "sqlite", "rocksdb", "lmdb") if engine in settings) + "."
 
 
 def measure(args: argparse.Namespace) -> str:
