@@ -45,7 +45,8 @@ Figure = Callable[[str, str, str], float]
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--history-changes", type=int, default=300_000,
-                        help=f"for the section history; history growth also runs once with {GROWTH} times as many")
+                        help="the number of changes in the sections history and history growth; the latter also "
+                        f"runs once with {GROWTH} times as many")
 
 
 def medians_of(report: Any) -> Figure:
