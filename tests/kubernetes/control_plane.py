@@ -20,6 +20,7 @@ Json = dict[str, Any]
 HOST = "kubernetes.test"  # for pods
 PORT = 6443
 IDLE_SECONDS_MAX = 30  # the API server closes an idle connection after 90
+END_SECONDS_MAX = 60  # for a client's thread, once the API server is gone
 TOKEN = "administrator"
 NAMESPACE = "default"
 CORE = f"/api/v1/namespaces/{NAMESPACE}"
@@ -40,6 +41,7 @@ class ControlPlane:
         self.ca_file = authority.cert
         self.tls = ssl.create_default_context(cafile=authority.cert)
         self.connections = threading.local()
+        self.clients: set[threading.Thread] = set()
         (folder / "tokens.csv").write_text(f"{TOKEN},admin,admin,system:masters\n")
         config = folder / "kubeconfig"
         config.touch(0o600)
@@ -89,9 +91,20 @@ class ControlPlane:
             pass
 
     def close(self) -> None:
+        """REQUIRES: each daemon thread that has connected was told to end.
+
+        Python does not wait for such a thread. If it ends while the process exits, both free its state in OpenSSL,
+        and the test aborts with "double free" after it has passed."""
         for process in self.processes:
             process.kill()
             process.wait()
+        for thread in [thread for thread in list(self.clients) if thread.daemon]:
+            thread.join(END_SECONDS_MAX)
+            assert not thread.is_alive(), f"{thread} would outlive the test"
+
+    def connect(self) -> http.client.HTTPSConnection:
+        self.clients.add(threading.current_thread())
+        return http.client.HTTPSConnection("127.0.0.1", self.port, context=self.tls)
 
     def wait_for(self, path: str) -> None:
         def answers() -> bool:
@@ -105,7 +118,7 @@ class ControlPlane:
     def request(self, method: str, path: str, body: Json | None = None) -> tuple[int, bytes]:
         connection, since = vars(self.connections).pop("idle", (None, 0))
         if connection is None or time.monotonic() - since > IDLE_SECONDS_MAX:
-            connection = http.client.HTTPSConnection("127.0.0.1", self.port, context=self.tls)
+            connection = self.connect()
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
         connection.request(method, path, body and json.dumps(body),
                            {"Authorization": f"Bearer {TOKEN}", "Content-Type": kind})

@@ -191,8 +191,14 @@ class Node(threading.Thread):
             self.problems.append(traceback.format_exc())
 
     def close(self) -> None:
+        """Stops the pods too, while the API server can still take their last reports."""
         self.closed.set()
         self.join()
+        self.runs_pre_stop = False
+        for pod in self.pods.values():
+            pod.deleted.set()
+        for pod in filter(Pod.is_alive, self.pods.values()):
+            pod.join()
 
     def pod(self, name: str) -> Pod:
         return [pod for pod in list(self.pods.values()) if pod.metadata["name"] == name][-1]

@@ -27,7 +27,7 @@ class Watcher(threading.Thread):
 
     def run(self) -> None:
         while not self.closed:
-            connection = http.client.HTTPSConnection("127.0.0.1", self.api.port, context=self.api.tls)
+            connection = self.api.connect()
             with contextlib.closing(connection), contextlib.suppress(OSError, http.client.HTTPException):
                 connection.request("GET", f"{path(self.kind)}?watch=1&timeoutSeconds=5&resourceVersion={self.revision}",
                                    headers={"Authorization": f"Bearer {TOKEN}"})

@@ -60,6 +60,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 class Server(http.server.ThreadingHTTPServer):
     """REQUIRES: the test has a network namespace of its own."""
 
+    daemon_threads = False  # see ControlPlane.close
+
     def __init__(self, api: ControlPlane) -> None:
         run("ip", "address", "add", f"{CLUSTER_IP}/32", "dev", "lo")
         super().__init__(("", PORT), Handler)

@@ -10,7 +10,6 @@ import os
 import pathlib
 import sys
 import threading
-import time
 import unittest
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
@@ -37,7 +36,8 @@ class Load:
         self.numbers = itertools.count()
         self.acknowledged = {}  # name -> resource version
         self.events = []  # (type, name, resource version)
-        self.stopping = threading.Event()
+        self.stopping = threading.Event()  # for the writers
+        self.closed = threading.Event()
         self.writers = [threading.Thread(target=self.write, daemon=True) for _ in range(4)]
         version = api.get(OURS)["metadata"]["resourceVersion"]
         for thread in [*self.writers, threading.Thread(target=self.watch, args=[version], daemon=True)]:
@@ -52,8 +52,8 @@ class Load:
                     self.acknowledged[name] = int(json.loads(text)["metadata"]["resourceVersion"])
 
     def watch(self, version):
-        while True:
-            connection = http.client.HTTPSConnection("127.0.0.1", control_plane.PORT, context=self.api.tls)
+        while not self.closed.wait(0.1):
+            connection = self.api.connect()
             with contextlib.suppress(OSError, http.client.HTTPException), contextlib.closing(connection):
                 connection.request("GET", f"{OURS}&watch=1&resourceVersion={version}",
                                    headers={"Authorization": f"Bearer {control_plane.TOKEN}"})
@@ -65,7 +65,6 @@ class Load:
                         break
                     version = metadata["resourceVersion"]
                     self.events.append((event["type"], metadata["name"], int(version)))
-            time.sleep(0.1)
 
     def relist(self, seen):
         """The API server rebuilds its watch cache after a long outage, and its watchers must list again."""
@@ -85,6 +84,10 @@ class Load:
         self.stopping.set()
         for thread in self.writers:
             thread.join()
+
+    def close(self):
+        self.stopping.set()
+        self.closed.set()
 
 
 def by_version(objects):
@@ -106,7 +109,7 @@ class Failover(unittest.TestCase):
                                          endpoints=[each.advertised for each in instances])
         self.addCleanup(api.close)
         load = Load(api)
-        self.addCleanup(load.stopping.set)
+        self.addCleanup(load.close)
         load.await_progress("at first")
 
         survivor, victim = sorted(instances, key=Instance.leads)
