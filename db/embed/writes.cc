@@ -46,11 +46,6 @@ constexpr uint64_t kCopiesOfRequest = 4;
 
 constexpr int kAuthAttempts = 10;
 
-bool DeletesRange(const Op& op) {
-  const auto* const erase = std::get_if<DeleteRangeRequest>(&op);
-  return erase != nullptr && !erase->range.single();
-}
-
 }  // namespace
 
 // Concurrent writes are proposed instead, so that they share a sync.
@@ -356,17 +351,15 @@ StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
   }
   const api::TakenAuthor author;
   const TxnRequest txn = api::TxnOf(batch);
-  if (const auto written =
-          WriteNow(server::PlainWrite(txn, options_.max_txn_ops, author.name()),
-                   options.sync)) {
+  const server::PlainWrite write(txn, options_.max_txn_ops, author.name());
+  if (const auto written = WriteNow(write, options.sync)) {
     if (!written->ok()) return written->status();
     return WriteResult{(*written)->revision, (*written)->deleted == 0};
   }
   ReusedRequest proposal(&txn_request_);
-  // Most batches are valid transactions as they are. The check finds every
-  // overlap, except with some deleted ranges.
-  if (std::ranges::any_of(txn.success, DeletesRange) ||
-      !Encode(txn, proposal.get()).ok()) {
+  // A plain batch has no overlaps. The transaction's own check would not prove
+  // that, because it lets deletes overlap.
+  if (!write.is_plain() || !Encode(txn, proposal.get()).ok()) {
     Status valid = Encode(api::TxnOf(batch.WithoutOverlaps()), proposal.get());
     // The parts into which a deleted range was split count as one operation.
     if (valid.reason() == Reason::kTooManyOps &&

@@ -71,6 +71,19 @@ TEST_P(WriteTest, ABatchIsOneRevisionAndTheLastOperationWins) {
   EXPECT_EQ(db_->Write(WriteBatch()).value().revision, before + 1);
 }
 
+// A transaction may delete a key twice too, but there the first delete counts.
+TEST_P(WriteTest, TheLastOfTwoDeletesHasItsPlaceAmongTheChanges) {
+  const Revision before = Put("a", "1");
+  ASSERT_EQ(
+      db_->Write(WriteBatch().Delete("a").Put("b", "1").Delete("a")).status(),
+      Status::Ok());
+  std::string keys;
+  for (const WatchedChange& change : db_->Changes({.after = before})) {
+    keys += change.kv->key;
+  }
+  EXPECT_EQ(keys, "ba");
+}
+
 TEST_P(WriteTest, AFailedBatchWritesNothing) {
   EXPECT_EQ(db_->Write(WriteBatch().Put("a", "1").Put("b", "1", LeaseId(404)))
                 .status()
