@@ -412,7 +412,10 @@ Snapshot GroupMember::State() const {
 
 void GroupMember::MakeSnapshot(
     Message message, std::function<void(StatusOr<OutgoingSnapshot>)> done) {
-  if (commands_ < durable_commands_)
+  // A state machine that is ahead of the replay cannot take a new snapshot. But
+  // a saved one must be sent, because the replay may need the receiver to
+  // commit the rest of the log.
+  if (commands_ < durable_commands_ && !snapshots_.NewestServes(message.to))
     return done(UnavailableError("the log is still being replayed"));
   snapshots_.Offer(std::move(message), State(), std::move(done));
 }

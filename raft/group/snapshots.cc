@@ -185,15 +185,17 @@ void GroupSnapshots::RemoveOlderFiles(LogIndex index) const {
 }
 
 // Raft rejects a snapshot from before the receiver was added.
-bool GroupSnapshots::Serves(const Job& job, MemberId to) const {
-  return !job.is_useless && replica_->TermAt(job.index()).has_value() &&
-         Configuration::From(job.snapshot.metadata.conf_state).Contains(to);
+bool GroupSnapshots::NewestServes(MemberId to) const {
+  if (newest_ == nullptr || newest_->is_useless) return false;
+  const SnapshotMetadata& metadata = newest_->snapshot.metadata;
+  return replica_->TermAt(metadata.index).has_value() &&
+         Configuration::From(metadata.conf_state).Contains(to);
 }
 
 void GroupSnapshots::Offer(
     Message message, const Snapshot& state,
     std::function<void(StatusOr<OutgoingSnapshot>)> done) {
-  if (newest_ == nullptr || !Serves(*newest_, message.to)) {
+  if (!NewestServes(message.to)) {
     if (is_taking_)
       return done(UnavailableError("an earlier snapshot is still being saved"));
     Take(state);

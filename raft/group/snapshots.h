@@ -67,6 +67,8 @@ class GroupSnapshots {
   // and the roster as of the last entry that was passed to the applier.
   // REQUIRES: !is_taking()
   void Take(const Snapshot& state);
+  // Returns whether there is a snapshot that the member `to` can use.
+  bool NewestServes(MemberId to) const;
   // Machine::MakeSnapshot. Sends the newest snapshot if the receiver can use
   // it, and otherwise takes one of `state`.
   void Offer(Message message, const Snapshot& state,
@@ -93,7 +95,6 @@ class GroupSnapshots {
   void Saved(const std::shared_ptr<Job>& job, const Status& status);
   void Recorded(const Snapshot& snapshot);
   void RemoveOlderFiles(LogIndex index) const;
-  bool Serves(const Job& job, MemberId to) const;
   OutgoingSnapshot Outgoing(Message message, const std::shared_ptr<Job>& job);
 
   const World world_;

@@ -308,6 +308,12 @@ TEST(GroupSimulationTest, EachCommandIsAppliedOnceAndInOneOrder) {
   EXPECT_GT(replacements, 0u);
 }
 
+// In this run the leader restarts with a state machine that is ahead of its
+// commit index. Only a follower that needs a snapshot can complete its quorum.
+TEST(GroupSimulationTest, ALeaderThatStillReplaysItsLogSendsItsSavedSnapshot) {
+  EXPECT_EQ(GroupRun(200546427).Run(), "");
+}
+
 TEST(GroupSimulationTest, ASlowApplyCostsNeitherTheLeadershipNorACommand) {
   GroupRun run(1);
   EXPECT_EQ(run.SlowDownLeader(), 0u);
