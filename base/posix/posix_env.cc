@@ -56,6 +56,28 @@ std::string WithoutFinalSlash(const std::string& path) {
   return path.substr(0, path.find_last_not_of('/') + 1);
 }
 
+bool HasOtherLinks(Location at, struct stat* info) {
+  return fstatat(at.directory, at.name, info, AT_SYMLINK_NOFOLLOW) == 0 &&
+         S_ISREG(info->st_mode) && info->st_nlink > 1;
+}
+
+// Durably copies a file's contents, owner and mode into an empty file.
+Status CopyFile(const File& from, const struct stat& info, File* to) {
+  constexpr uint64_t kPieceBytes = 1 << 20;
+  const int descriptor = *PosixDescriptor(*to);
+  // Only root may give a file away, and some file systems have no modes.
+  std::ignore = fchown(descriptor, info.st_uid, info.st_gid);
+  fchmod(descriptor, info.st_mode & ALLPERMS);
+  ASSIGN_OR_RETURN(const uint64_t size, from.Size());
+  std::string piece;
+  for (uint64_t at = 0; at < size; at += piece.size()) {
+    piece.resize(std::min(kPieceBytes, size - at));
+    RETURN_IF_ERROR(from.ReadAt(at, piece.size(), piece.data()));
+    RETURN_IF_ERROR(to->WriteAt(at, piece));
+  }
+  return to->Sync();
+}
+
 class PosixEnv final : public DirectoryEnv {
  public:
   // `root` and `stores` have no final slash.
@@ -90,6 +112,7 @@ class PosixEnv final : public DirectoryEnv {
   StatusOr<Location> Locate(const std::string& path);
   int OpenAt(Location at, int flags, InChild in_child = InChild::kUsable) const;
   int OpenFile(Location at, int flags) const;
+  Status Unshare(const std::string& path, Location at);
   bool InheritsOwner(const std::string& path) const;
   bool IsOnRootDevice(Location at) const;
 
@@ -150,11 +173,41 @@ bool PosixEnv::InheritsOwner(const std::string& path) const {
          geteuid() == 0;
 }
 
+// Replaces a file that has other hard links by a copy, so that no write changes
+// what the other names show. A file that a writer has locked must stay, because
+// the lock would not exclude anyone from the copy.
+Status PosixEnv::Unshare(const std::string& path, Location at) {
+  struct stat info;
+  if (!HasOtherLinks(at, &info)) return Status::Ok();
+  const int descriptor = OpenFile(at, O_RDWR);
+  if (descriptor < 0) return ErrnoError("open " + path, errno);
+  const std::unique_ptr<File> shared = NewPosixFile(path, descriptor);
+  RETURN_IF_ERROR(shared->LockAllowingReaders());
+  // Another process may have replaced it before that lock was taken.
+  if (!HasOtherLinks(at, &info)) return Status::Ok();
+  const std::string temporary = path + ".tmp";
+  RETURN_IF_ERROR(RemoveAll(temporary));
+  ASSIGN_OR_RETURN(const Location temporary_at, Locate(temporary));
+  const int copy = OpenFile(temporary_at, OpenFlags(OpenMode::kCreateNew));
+  if (copy < 0) return ErrnoError("open " + temporary, errno);
+  Status status = CopyFile(*shared, info, NewPosixFile(temporary, copy).get());
+  if (status.ok()) status = Rename(temporary, path);
+  if (status.ok()) return SyncDir(DirName(path));
+  Remove(temporary).IgnoreError();
+  return status;
+}
+
 StatusOr<std::unique_ptr<File>> PosixEnv::Open(const std::string& path,
                                                OpenMode mode) {
   ASSIGN_OR_RETURN(const Location at, Locate(path));
   if (mode == OpenMode::kReadOnly && IsDirectory(at)) {
     return ErrnoError("open " + path, EISDIR);
+  }
+  if (mode == OpenMode::kReadWrite || mode == OpenMode::kCreate) {
+    if (const Status status = Unshare(path, at); !status.ok()) {
+      return status.WithContext(
+          path + " has other hard links, and cannot be replaced by a copy");
+    }
   }
   const int flags = OpenFlags(mode);
   const bool may_create = (flags & O_CREAT) != 0;
