@@ -32,10 +32,7 @@ constexpr Duration kBodyTimeout = std::chrono::seconds(60);
 bool KnowsNothing(Env* env, const std::string& directory) {
   const auto names = wal::ListSegments(env, directory);
   if (!names.ok() || names->size() != 1) return false;
-  auto segments =
-      wal::OpenSegments(env, directory, *names, OpenMode::kReadOnly);
-  if (!segments.ok()) return false;
-  wal::WalReader reader(std::move(*segments));
+  wal::WalReader reader({env, directory, *names});
   while (reader.Next()) {
     if (reader.record().type == wal::RecordType::kEntry) return false;
   }

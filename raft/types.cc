@@ -1,6 +1,7 @@
 #include "raft/types.h"
 
 #include "base/wire.h"
+#include "raft/entry_view.h"
 
 namespace strata::raft {
 namespace {
@@ -9,12 +10,6 @@ namespace {
 // including zeros, and omits only empty bytes. etcd 3.7 omits unset fields,
 // such as a normal entry's type or a proposal's term and index. So the decoder
 // reads a missing field as 0, and callers validate the values.
-enum EntryField : uint32_t {
-  kEntryType = 1,
-  kEntryTerm = 2,
-  kEntryIndex = 3,
-  kEntryData = 4,
-};
 enum HardStateField : uint32_t {
   kHardStateTerm = 1,
   kHardStateVote = 2,
@@ -104,25 +99,12 @@ std::string EncodeEntry(const Entry& entry) {
 }
 
 StatusOr<Entry> DecodeEntry(std::string_view bytes) {
-  Entry entry;
-  wire::Reader reader(bytes);
-  Field field;
-  while (reader.Next(&field)) {
-    const bool number = field.type == Type::kVarint;
-    if (field.number == kEntryType && number && field.varint <= 2) {
-      entry.type = static_cast<EntryType>(field.varint);
-    } else if (field.number == kEntryTerm && number) {
-      entry.term = Term(field.varint);
-    } else if (field.number == kEntryIndex && number) {
-      entry.index = LogIndex(field.varint);
-    } else if (field.number == kEntryData && field.type == Type::kBytes) {
-      entry.data.assign(field.bytes);
-    } else {
-      return NoSuchMessage("Entry");
-    }
-  }
-  if (!reader.ok()) return NoSuchMessage("Entry");
-  return entry;
+  const std::optional<EntryView> view = ViewEntry(bytes);
+  if (!view.has_value()) return NoSuchMessage("Entry");
+  return Entry{.term = view->term,
+               .index = view->index,
+               .type = view->type,
+               .data = std::string(view->data)};
 }
 
 std::string EncodeHardState(const HardState& state) {

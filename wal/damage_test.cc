@@ -11,6 +11,7 @@
 #include "base/random.h"
 #include "base/testing/fake_env.h"
 #include "wal/format.h"
+#include "wal/synced_file.h"
 #include "wal/tail.h"
 #include "wal/wal.h"
 #include "wal/wal_suite.h"
@@ -52,6 +53,9 @@ class DamageTest : public ::testing::Test {
     }
     segments_ = wal->GetStats().segments;
     wal.reset();
+    // These are the checks that need no synced file, as for etcd's logs.
+    CHECK_OK(env_.Remove(JoinPath(kDirectory, kSyncedFile)));
+    CHECK_OK(env_.SyncDir(kDirectory));
     files_ = ReadAll(&env_);
   }
 
@@ -420,7 +424,7 @@ class TailTest : public ::testing::Test {
               bytes_.begin() + static_cast<ptrdiff_t>(end), '\0');
   }
   Tail::Kind At(uint64_t offset, uint64_t max_batch = 1024) {
-    return ExamineTail(bytes_, offset, max_batch).kind;
+    return ExamineTail(bytes_, /*sequence=*/0, offset, max_batch).kind;
   }
 
   std::string bytes_;
@@ -441,7 +445,8 @@ TEST_F(TailTest, ALostLastSectorIsTorn) {
   const uint64_t border = (starts_[over] / kSectorBytes + 1) * kSectorBytes;
   Zero(border, end_);
   EXPECT_EQ(At(starts_[over]), Tail::Kind::kTorn);
-  EXPECT_EQ(ExamineTail(bytes_, starts_[over], 1024).end, border);
+  EXPECT_EQ(ExamineTail(bytes_, /*sequence=*/0, starts_[over], 1024).end,
+            border);
 }
 
 TEST_F(TailTest, AWrongSumWithAllSectorsThereIsDamage) {

@@ -301,7 +301,8 @@ TEST_F(FaultTest, OneWriteAndOneSyncForABatch) {
   int writes = 0;
   int syncs = 0;
   env_.SetObserver([&](const DiskAccess& access) {
-    writes += access.operation == DiskOperation::kWrite ? 1 : 0;
+    writes += access.operation == DiskOperation::kWrite &&
+              access.path.ends_with(".wal");
     syncs += access.operation == DiskOperation::kSync ? 1 : 0;
     EXPECT_NE(access.operation, DiskOperation::kAllocate);
   });

@@ -27,13 +27,15 @@ uint64_t LengthField(uint64_t body_bytes) {
   return pad == 0 ? body_bytes : body_bytes | kPadFlag | pad << 56;
 }
 
-constexpr size_t kMaxFrameHeadBytes = kLengthBytes + 3 * wire::kMaxHeadBytes;
+constexpr size_t kMaxFrameHeadBytes = kLengthBytes + 4 * wire::kMaxHeadBytes;
 
-// Stores what precedes a record's data, and returns the end of that.
+// Stores what precedes a record's data, and returns the end of that. A mark is
+// an earlier value of the field `crc`, of which every reader keeps the last.
 inline char* StoreFrameHead(char* out, RecordType type, uint32_t crc,
-                            size_t data_bytes) {
+                            size_t data_bytes, uint32_t sync_mark = 0) {
   char* const body = out + kLengthBytes;
   char* at = wire::StoreUint(body, kType, static_cast<uint64_t>(type));
+  if (sync_mark != 0) at = wire::StoreUint(at, kCrc, sync_mark);
   at = wire::StoreUint(at, kCrc, crc);
   if (data_bytes > 0) at = wire::StoreLength(at, kData, data_bytes);
   StoreLittle64(out, LengthField(at - body + data_bytes));
@@ -41,9 +43,10 @@ inline char* StoreFrameHead(char* out, RecordType type, uint32_t crc,
 }
 
 void AppendFrame(std::string* out, RecordType type, uint32_t crc,
-                 std::string_view data) {
+                 std::string_view data, uint32_t sync_mark = 0) {
   char head[kMaxFrameHeadBytes];
-  const char* const at = StoreFrameHead(head, type, crc, data.size());
+  const char* const at =
+      StoreFrameHead(head, type, crc, data.size(), sync_mark);
   const size_t end = out->size() + RoundUpTo8(at - head + data.size());
   // One allocation at most, so that a failure leaves no part of a record.
   if (end > out->capacity()) out->reserve(std::max(end, 2 * out->capacity()));
@@ -119,10 +122,31 @@ std::string_view RecordTypeName(RecordType type) {
   return "unknown";
 }
 
+// The highest bit is set, so that a mark always takes five bytes.
+uint32_t SyncMark(uint64_t sequence, uint64_t offset) {
+  char place[16];
+  StoreLittle64(place, sequence);
+  StoreLittle64(place + 8, offset);
+  return crc32c::Value({place, sizeof place}) | uint32_t{1} << 31;
+}
+
+bool HasSyncMark(std::string_view segment, uint64_t sequence, uint64_t offset) {
+  constexpr size_t kTypeBytes = 2;
+  constexpr size_t kMarkBytes = 6;
+  const uint64_t body = offset + kLengthBytes;
+  if (body + kTypeBytes + kMarkBytes > segment.size() ||
+      segment[body] != kType << 3 || segment[body + kTypeBytes] != kCrc << 3) {
+    return false;
+  }
+  char mark[wire::kMaxHeadBytes];
+  wire::StoreUint(mark, kCrc, SyncMark(sequence, offset));
+  return std::memcmp(&segment[body + kTypeBytes], mark, kMarkBytes) == 0;
+}
+
 void AppendRecord(std::string* out, RecordType type, std::string_view data,
-                  uint32_t* crc) {
+                  uint32_t* crc, uint32_t sync_mark) {
   *crc = crc32c::Extend(*crc, data);
-  AppendFrame(out, type, *crc, data);
+  AppendFrame(out, type, *crc, data, sync_mark);
 }
 
 void AppendCrcRecord(std::string* out, uint32_t crc) {
@@ -196,6 +220,17 @@ Frame ParseFrame(std::string_view segment, uint64_t offset) {
   return frame;
 }
 
+uint32_t StoredCrc(std::string_view head) {
+  wire::Reader reader(head.substr(std::min(head.size(), size_t{kLengthBytes}),
+                                  kRecordHeadBytes - kLengthBytes));
+  wire::Field field;
+  uint64_t crc = 0;
+  while (reader.Next(&field) && field.number != kData) {
+    if (field.number == kCrc) crc = field.varint;
+  }
+  return static_cast<uint32_t>(crc);
+}
+
 std::string SegmentName::ToString() const {
   return Hex16(sequence) + "-" + Hex16(first_index.value()) + ".wal";
 }
@@ -209,6 +244,11 @@ std::optional<SegmentName> SegmentName::Parse(std::string_view name) {
                            .first_index = LogIndex(*index)};
   if (parsed.ToString() != name) return std::nullopt;
   return parsed;
+}
+
+std::string LogPlace::SyncedText() const {
+  return "the log was synced up to offset " + std::to_string(offset) +
+         " (entry " + std::to_string(last_index.value()) + ")";
 }
 
 std::string EncodeSnapshot(const WalSnapshot& snapshot) {

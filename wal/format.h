@@ -38,10 +38,17 @@ struct Record {
   std::string_view data;
 };
 
+// The mark of a record at `offset` of the segment `sequence`. A record carries
+// its mark only if the log was synced up to it before it was written. Never 0.
+uint32_t SyncMark(uint64_t sequence, uint64_t offset);
+// Whether a record with its mark begins at `offset`. The record may be damaged.
+bool HasSyncMark(std::string_view segment, uint64_t sequence, uint64_t offset);
+
 // Appends a record of `data`; `*crc` is the checksum before it and becomes the
-// checksum after it. Allocates only to grow `out`.
+// checksum after it. `sync_mark` is 0 or the record's SyncMark. Allocates only
+// to grow `out`.
 void AppendRecord(std::string* out, RecordType type, std::string_view data,
-                  uint32_t* crc);
+                  uint32_t* crc, uint32_t sync_mark = 0);
 // The record that starts a segment.
 void AppendCrcRecord(std::string* out, uint32_t crc);
 
@@ -57,7 +64,7 @@ class EntryRecordHead {
   uint32_t crc() const { return crc_; }  // after the record
 
  private:
-  std::array<char, 96> bytes_;
+  std::array<char, 128> bytes_;
   size_t size_;
   uint64_t record_bytes_;
   uint32_t crc_;
@@ -92,6 +99,12 @@ struct Frame {
 // REQUIRES: offset is a multiple of 8
 Frame ParseFrame(std::string_view segment, uint64_t offset);
 
+// A record's length, type, sync mark and checksum fit into this many bytes.
+inline constexpr uint64_t kRecordHeadBytes = 24;
+// The checksum in the record that `head` begins with; the rest may be missing
+// or damaged. 0 if there is none.
+uint32_t StoredCrc(std::string_view head);
+
 // A segment's file name: "0000000000000001-000000000000002a.wal".
 struct SegmentName {
   uint64_t sequence = 0;
@@ -101,6 +114,19 @@ struct SegmentName {
   static std::optional<SegmentName> Parse(std::string_view name);
 
   friend bool operator==(const SegmentName&, const SegmentName&) = default;
+};
+
+// The place after some record of a log.
+struct LogPlace {
+  SegmentName segment = {};
+  uint64_t offset = 0;
+  uint32_t crc = 0;          // the checksum there
+  LogIndex last_index = {};  // of the entries and snapshots before it
+
+  // "the log was synced up to offset 512 (entry 7)"
+  std::string SyncedText() const;
+
+  friend bool operator==(const LogPlace&, const LogPlace&) = default;
 };
 
 // walpb.Snapshot.

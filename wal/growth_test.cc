@@ -67,7 +67,7 @@ class GrowthTest : public ::testing::Test {
 TEST_F(GrowthTest, AStartWritesNoZeros) {
   ASSERT_TRUE(Append(100).ok());
   EXPECT_EQ(WriteZeros(), 0U);
-  EXPECT_LE(env_.UsedBytes(), 320U << 10);
+  EXPECT_LE(env_.UsedBytes(), 324U << 10);  // with the synced file's block
   ASSERT_TRUE(Append(kFullBytes * 3 / 4).ok());
   Reopen();
   ASSERT_TRUE(Append(100).ok());

@@ -7,13 +7,9 @@
 
 #include "base/bytes.h"
 #include "wal/reader.h"
-#include "wal/recovery.h"
 
 namespace strata::wal {
 namespace {
-
-// A record's length, type and checksum fit into this many bytes.
-constexpr uint64_t kRecordHeadBytes = 16;
 
 // Collects the records that matter after one entry.
 class LiveCollector {
@@ -96,22 +92,21 @@ class LiveCollector {
 StatusOr<LiveLog> ReadLiveLog(Env* env, const std::string& directory,
                               LogIndex applied, std::optional<LogIndex> last) {
   if (last && *last <= applied) return LiveLog();
-  ASSIGN_OR_RETURN(std::vector<SegmentName> names,
-                   ListSegments(env, directory));
-  ASSIGN_OR_RETURN(names, SelectSegments(names, directory, applied + 1));
-  ASSIGN_OR_RETURN(std::vector<Segment> segments,
-                   OpenSegments(env, directory, names, OpenMode::kReadOnly));
-  LogEnd end = {.segment = names.back()};
-  ASSIGN_OR_RETURN(end.has_writer, segments.back().file->HasWriter());
-  LiveCollector collector(applied, names.front().first_index);
-  WalReader reader(std::move(segments));
-  uint64_t records_in_segment = 0;
+  ASSIGN_OR_RETURN(LogFiles files, ListLog(env, directory));
+  RETURN_IF_ERROR(files.CheckLastSegment());
+  ASSIGN_OR_RETURN(files.names,
+                   SelectSegments(files.names, directory, applied + 1));
+  LogEnd end = {.segment = files.names.back()};
+  ASSIGN_OR_RETURN(const auto file,
+                   env->Open(files.PathOf(end.segment), OpenMode::kReadOnly));
+  ASSIGN_OR_RETURN(end.has_writer, file->HasWriter());
+  LiveCollector collector(applied, files.names.front().first_index);
+  WalReader reader(std::move(files));
+  RETURN_IF_ERROR(reader.OpenAll());
   while (reader.Next()) {
     end.last_record = reader.offset();
-    records_in_segment = reader.offset() == 0 ? 1 : records_in_segment + 1;
     if (Status added = collector.Add(reader.record()); !added.ok()) {
-      return added.WithContext(reader.path() + " offset " +
-                               std::to_string(reader.offset()));
+      return added.WithContext(reader.where());
     }
     if (collector.end() == last) return collector.Finish();
   }
@@ -121,13 +116,12 @@ StatusOr<LiveLog> ReadLiveLog(Env* env, const std::string& directory,
                          std::to_string(last->value()) +
                          ", which is committed");
   }
-  if (reader.offset() == 0) records_in_segment = 0;
-  RETURN_IF_ERROR(
-      JudgeTail(reader, records_in_segment, WalOptions().max_batch_bytes)
-          .status());
+  // A writer keeps changing the bytes after the last record.
+  RETURN_IF_ERROR(end.has_writer ? reader.CheckSyncedPart()
+                                 : reader.JudgeEnd().status());
   StatusOr<LiveLog> log = collector.Finish();
   if (!log.ok()) return log.status().WithContext(directory);
-  end.last_head = reader.segment().substr(end.last_record, kRecordHeadBytes);
+  end.last_crc = reader.crc();
   end.offset = reader.offset();
   log->end = std::move(end);
   return log;
@@ -142,9 +136,11 @@ StatusOr<bool> StillEndsAt(Env* env, const std::string& directory,
                    env->Open(JoinPath(directory, end.segment.ToString()),
                              OpenMode::kReadOnly));
   ASSIGN_OR_RETURN(const bool has_writer, file->HasWriter());
-  std::string head(end.last_head.size(), '\0');
+  if (has_writer != end.has_writer) return false;
+  std::string head(std::min(kRecordHeadBytes, end.offset - end.last_record),
+                   '\0');
   RETURN_IF_ERROR(file->ReadAt(end.last_record, head.size(), head.data()));
-  if (has_writer != end.has_writer || head != end.last_head) return false;
+  if (StoredCrc(head) != end.last_crc) return false;
   ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   if (size == end.offset) return true;
   std::string next(kLengthBytes, '\0');

@@ -17,10 +17,10 @@ namespace strata::wal {
 // Where a log ended when it was read.
 struct LogEnd {
   SegmentName segment = {};
-  uint64_t last_record = 0;    // its offset
-  std::string last_head = {};  // its first bytes, with the log's checksum
-  uint64_t offset = 0;         // after it
-  bool has_writer = false;     // the segment was locked
+  uint64_t last_record = 0;  // its offset
+  uint32_t last_crc = 0;     // the log's checksum in it
+  uint64_t offset = 0;       // after it
+  bool has_writer = false;   // the segment was locked
 };
 
 // The last entries of a log.

@@ -67,8 +67,9 @@ std::vector<std::string> PartialStores(uint64_t offset, size_t data_bytes,
 }
 
 bool IsTornAt(std::string_view segment, uint64_t offset) {
-  return ExamineTail(segment, offset, WalOptions().max_batch_bytes).kind ==
-         Tail::Kind::kTorn;
+  return ExamineTail(segment, /*sequence=*/0, offset,
+                     WalOptions().max_batch_bytes)
+             .kind == Tail::Kind::kTorn;
 }
 
 int CountDamagedStores() {
@@ -193,7 +194,7 @@ class MappedLogTest : public testing::Test {
     int count = 0;
     std::ifstream maps("/proc/self/maps");
     for (std::string line; std::getline(maps, line);) {
-      count += line.find("/mapped_log/") != std::string::npos ? 1 : 0;
+      count += line.contains("/mapped_log/") && !line.ends_with(".synced");
     }
     return count;
   }

@@ -4,22 +4,17 @@
 #include <utility>
 
 #include "wal/reader.h"
-#include "wal/recovery.h"
 
 namespace strata::wal {
 namespace {
 
 Status CheckTail(Env* env, const std::string& directory,
                  const WalOptions& options) {
-  ASSIGN_OR_RETURN(const auto names, ListSegments(env, directory));
-  ASSIGN_OR_RETURN(auto segments, OpenSegments(env, directory, NewestRun(names),
-                                               OpenMode::kReadOnly));
-  WalReader reader(std::move(segments));
-  uint64_t in_segment = 0;
-  while (reader.Next()) in_segment = reader.offset() == 0 ? 1 : in_segment + 1;
-  return JudgeTail(reader, reader.offset() == 0 ? 0 : in_segment,
-                   options.max_batch_bytes)
-      .status();
+  ASSIGN_OR_RETURN(const LogFiles files, ListLog(env, directory));
+  WalReader reader(files.With(NewestRun(files.names)));
+  while (reader.Next()) {
+  }
+  return reader.JudgeEnd(options.max_batch_bytes).status();
 }
 
 }  // namespace

@@ -1,201 +1,237 @@
 #include "wal/reader.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
-#include "base/memory.h"
 #include "base/shortage.h"
+#include "wal/tail.h"
 
 namespace strata::wal {
 namespace {
 
-// No segment is larger: it is closed at the first batch that fills it.
-constexpr uint64_t kMaxSegmentBytes = uint64_t{1} << 30;
-// For a larger segment, copying takes as long as verifying, so it is mapped.
-constexpr uint64_t kMappedBytes = 8 << 20;
-
-// The hardware prefetcher stops at page boundaries, so prefetch a frame's worth
-// of bytes one page ahead.
-void FetchAhead(std::string_view segment, uint64_t offset, uint64_t bytes) {
-  constexpr uint64_t kAhead = 4096;
-  if (offset + 2 * kAhead > segment.size()) return;
-  PrefetchLines(segment.data() + offset + kAhead, std::min(bytes, kAhead));
-}
+// Reads begin small, for a caller that wants one record. The largest block
+// still fits into the CPU's cache, where its records are then verified.
+constexpr uint64_t kFirstReadBytes = 16 << 10;
+constexpr uint64_t kLargestReadBytes = 256 << 10;
 
 }  // namespace
 
-StatusOr<std::vector<SegmentName>> ListSegments(Env* env,
-                                                const std::string& directory) {
-  ASSIGN_OR_RETURN(const std::vector<std::string> files, env->List(directory));
-  std::vector<SegmentName> names;
-  for (const std::string& file : files) {
-    if (!file.ends_with(".wal")) continue;
-    const std::optional<SegmentName> name = SegmentName::Parse(file);
-    if (!name.has_value()) {
-      return DataLossError(JoinPath(directory, file) +
-                           ": invalid log segment name");
-    }
-    names.push_back(*name);
-  }
-  return names;  // in the order of their file names
+WalReader::WalReader(LogFiles files) : files_(std::move(files)) {
+  CHECK(!files_.names.empty());
 }
 
-StatusOr<std::vector<SegmentName>> SelectSegments(
-    const std::vector<SegmentName>& names, const std::string& directory,
-    LogIndex index) {
-  const auto after = std::find_if(
-      names.rbegin(), names.rend(),
-      [&](const SegmentName& name) { return name.first_index <= index; });
-  if (after == names.rend()) {
-    return NotFoundError(directory + ": no log segment starts at or before " +
-                         std::to_string(index.value()))
-        .WithReason(Reason::kLogSegmentMissing);
+Status WalReader::OpenAll() {
+  std::vector<std::unique_ptr<File>> all;
+  for (const SegmentName& name : files_.names) {
+    ASSIGN_OR_RETURN(all.emplace_back(), files_.env->Open(files_.PathOf(name),
+                                                          OpenMode::kReadOnly));
   }
-  std::vector<SegmentName> selected(after.base() - 1, names.end());
-  for (size_t i = 1; i < selected.size(); ++i) {
-    if (selected[i].sequence != selected[i - 1].sequence + 1) {
-      return DataLossError(
-          JoinPath(directory, selected[i].ToString()) +
-          ": the preceding segment is missing; the previous file is " +
-          selected[i - 1].ToString());
-    }
-  }
-  return selected;
+  opened_ = std::move(all);
+  pinned_ = true;
+  return Status::Ok();
 }
 
-std::vector<SegmentName> NewestRun(const std::vector<SegmentName>& names) {
-  size_t first = names.size();
-  while (first > 0 && (first == names.size() || names[first - 1].sequence + 1 ==
-                                                    names[first].sequence)) {
-    --first;
-  }
-  return {names.begin() + static_cast<ptrdiff_t>(first), names.end()};
+void WalReader::StartAt(const LogPlace& place) {
+  CHECK(place.segment == segment());
+  offset_ = place.offset;
+  chain_ = place.crc;
 }
 
-StatusOr<std::vector<Segment>> OpenSegments(
-    Env* env, const std::string& directory,
-    const std::vector<SegmentName>& names, OpenMode mode) {
-  std::vector<Segment> segments;
-  for (const SegmentName& name : names) {
-    Segment segment{.name = name, .path = JoinPath(directory, name.ToString())};
-    ASSIGN_OR_RETURN(segment.file, env->Open(segment.path, mode));
-    segment.locked = mode != OpenMode::kReadOnly;
-    if (segment.locked) RETURN_IF_ERROR(segment.file->Lock());
-    segments.push_back(std::move(segment));
-  }
-  return segments;
-}
-
-WalReader::WalReader(std::vector<Segment> segments)
-    : segments_(std::move(segments)) {
-  CHECK(!segments_.empty());
-}
-
-std::string_view WalReader::segment() const {
-  return {mapped_ != nullptr ? mapped_->data() : content_.get(),
-          content_bytes_};
+std::string WalReader::where() const {
+  return path() + " offset " + std::to_string(offset_);
 }
 
 bool WalReader::Stop(Status status) {
   stopped_ = true;
   status_ = std::move(status);
+  frame_.bytes = 0;
+  window_ = {};
   return false;
 }
 
 Status WalReader::Fault(std::string_view what) const {
-  return DataLossError(path() + " offset " + std::to_string(offset_) + ": " +
-                       std::string(what));
+  return DataLossError(where() + ": " + std::string(what));
 }
 
-Status WalReader::LoadSegment() {
-  const Segment& segment = segments_[current_];
-  ASSIGN_OR_RETURN(content_bytes_, segment.file->Size());
-  offset_ = 0;
-  frame_ = Frame{};
-  if (content_bytes_ == 0) return Fault("the segment is empty");
-  if (content_bytes_ > kMaxSegmentBytes) {
-    return Fault("the segment is too large: " + std::to_string(content_bytes_) +
-                 " bytes");
+Status WalReader::EnterSegment() {
+  if (!pinned_) {
+    opened_[0].reset();
+    ASSIGN_OR_RETURN(opened_[0], files_.env->Open(path(), OpenMode::kReadOnly));
   }
-  content_.reset();
-  mapped_.reset();
-  if (segment.locked && content_bytes_ >= kMappedBytes) {
-    // A read error also fails the mapping; the fallback copy then reports the
-    // offset.
-    auto mapped =
-        segment.file->Map(content_bytes_, {.populate = true, .random = false});
-    if (mapped.ok()) {
-      mapped_ = *std::move(mapped);
-      return Status::Ok();
+  ASSIGN_OR_RETURN(file_bytes_, file()->Size());
+  entered_ = true;
+  records_in_segment_ = 0;
+  synced_offset_ = files_.SyncedOffsetIn(segment());
+  return file_bytes_ == 0 ? Fault("the segment is empty") : Status::Ok();
+}
+
+// Makes the window a block, or `bytes` if that is more, unless the file ends
+// before.
+Status WalReader::Load(uint64_t offset, uint64_t bytes) {
+  block_bytes_ =
+      std::clamp(2 * block_bytes_, kFirstReadBytes, kLargestReadBytes);
+  window_ = {};
+  window_offset_ = offset;
+  for (;;) {
+    const uint64_t size = std::min(std::max(bytes, block_bytes_),
+                                   file_bytes_ - std::min(file_bytes_, offset));
+    if (size > buffer_bytes_) {
+      buffer_bytes_ = 0;
+      buffer_.reset();
+      buffer_.reset(new (std::nothrow) char[size]);
+      if (buffer_ == nullptr) return OutOfMemoryError();
+      buffer_bytes_ = size;
     }
+    Status read = file()->ReadAt(offset, size, buffer_.get());
+    if (read.ok()) window_ = {buffer_.get(), size};
+    if (read.code() != Code::kOutOfRange) return read;
+    // A writer that closes a segment truncates its unused space.
+    const uint64_t before = file_bytes_;
+    ASSIGN_OR_RETURN(file_bytes_, file()->Size());
+    if (file_bytes_ >= before) return read;
   }
-  content_ = NewLargeBuffer(content_bytes_);
-  if (content_ == nullptr) return OutOfMemoryError();
-  Status read = segment.file->ReadAt(0, content_bytes_, content_.get());
-  if (read.code() != Code::kOutOfRange) return read;
-  // The file may have become shorter since its size was read, because a writer
-  // that closes a segment truncates its unused space. In that case, read it
-  // again.
-  ASSIGN_OR_RETURN(const uint64_t now, segment.file->Size());
-  return now < content_bytes_ ? LoadSegment() : read;
+}
+
+// Sets frame_ from a window that begins with it.
+Status WalReader::ParseWholeFrame() {
+  RETURN_IF_ERROR(Load(offset_, 0));
+  frame_ = ParseFrame(window_, 0);
+  if (frame_.bytes <= window_.size() || offset_ + frame_.bytes > file_bytes_) {
+    return Status::Ok();
+  }
+  // A damaged length must not decide how much memory is allocated.
+  if (ConfirmedBytes(window_, 0) == 0) {
+    frame_.fault = "invalid record";
+    return Status::Ok();
+  }
+  RETURN_IF_ERROR(Load(offset_, frame_.bytes));
+  frame_ = ParseFrame(window_, 0);
+  return Status::Ok();
 }
 
 bool WalReader::Next() {
-  if (stopped_) return false;
-  for (;;) {
-    if (!loaded_) {
-      if (Status status = LoadSegment(); !status.ok()) return Stop(status);
-      loaded_ = true;
-    } else {
-      offset_ += frame_.bytes;
-    }
-    frame_ = ParseFrame(segment(), offset_);
-    if (frame_.kind == Frame::Kind::kBroken) return Stop(Fault(frame_.fault));
-    if (frame_.kind == Frame::Kind::kRecord) {
-      FetchAhead(segment(), offset_, frame_.bytes);
-      Status status = CheckRecord();
-      return status.ok() ? true : Stop(std::move(status));
-    }
-    if (offset_ == 0) return Stop(Fault("the segment has no header"));
-    if (in_last_segment()) return Stop(Status::Ok());
-    if (offset_ < content_bytes_ && !AllZero(segment().substr(offset_))) {
-      return Stop(Fault("unexpected data after the last record"));
-    }
-    loaded_ = false;
-    ++current_;
-  }
+  offset_ += frame_.bytes;
+  frame_ = ParseFrame(window_, offset_ - window_offset_);
+  return frame_.kind == Frame::Kind::kRecord ? Accept() : NextSlowly();
 }
 
-Status WalReader::CheckRecord() {
+// The window has no whole record at offset_.
+bool WalReader::NextSlowly() {
+  frame_ = Frame{};
+  while (!stopped_) {
+    Status status = entered_ ? Status::Ok() : EnterSegment();
+    if (status.ok()) status = ParseWholeFrame();
+    if (!status.ok()) return Stop(status);
+    if (frame_.kind == Frame::Kind::kRecord) return Accept();
+    if (frame_.kind == Frame::Kind::kBroken) return Stop(Fault(frame_.fault));
+    if (offset_ == 0) return Stop(Fault("the segment has no header"));
+    if (in_last_segment()) return Stop(Status::Ok());
+    const StatusOr<uint64_t> end = EndOfData(file_bytes_);
+    if (!end.ok()) return Stop(end.status());
+    if (*end > offset_) {
+      return Stop(Fault("unexpected data after the last record"));
+    }
+    ++current_;
+    entered_ = false;
+    offset_ = 0;
+  }
+  return false;
+}
+
+inline bool WalReader::Accept() {
   const Record& record = frame_.record;
-  if ((record.type == RecordType::kCrc) != (offset_ == 0)) {
-    return Fault(offset_ == 0 ? "the segment does not start with a crc record"
-                              : "unexpected crc record inside a segment");
+  if (record.type == RecordType::kCrc || offset_ == 0) [[unlikely]] {
+    if (Status status = CheckCrcRecord(); !status.ok()) return Stop(status);
+  } else if (record.crc != crc32c::Extend(*chain_, record.data)) [[unlikely]] {
+    return Stop(Fault("crc mismatch in a record of type " +
+                      std::string(RecordTypeName(record.type))));
   }
-  if (record.type == RecordType::kCrc) return CheckCrcRecord();
-  const uint32_t crc = crc32c::Extend(*chain_, record.data);
-  if (record.crc != crc) {
-    return Fault("crc mismatch in a record of type " +
-                 std::string(RecordTypeName(record.type)));
-  }
-  chain_ = crc;
-  return Status::Ok();
+  chain_ = record.crc;
+  ++records_in_segment_;
+  if (offset_ + frame_.bytes == synced_offset_) synced_crc_ = record.crc;
+  return true;
 }
 
 // The checksum continues from the previous segment. That of the first segment
 // read is trusted, because the next record verifies it.
 Status WalReader::CheckCrcRecord() {
   const Record& record = frame_.record;
+  if (offset_ != 0) return Fault("unexpected crc record inside a segment");
+  if (record.type != RecordType::kCrc) {
+    return Fault("the segment does not start with a crc record");
+  }
   if (!record.data.empty()) return Fault("a crc record contains data");
   if (chain_.has_value() && *chain_ != record.crc) {
     return Fault("crc mismatch with the previous segment");
   }
-  if (segments_[current_].name.sequence == 0 && record.crc != 0) {
+  if (segment().sequence == 0 && record.crc != 0) {
     return Fault("crc mismatch: the first segment must start with 0");
   }
-  chain_ = record.crc;
   return Status::Ok();
+}
+
+// Returns the end of the bytes from offset_ to `limit` that are not zeros.
+StatusOr<uint64_t> WalReader::EndOfData(uint64_t limit) {
+  uint64_t end = offset_;
+  for (uint64_t at = offset_; at < std::min(limit, file_bytes_);
+       at += window_.size()) {
+    RETURN_IF_ERROR(Load(at, 0));
+    if (!AllZero(window_)) end = at + window_.find_last_not_of('\0') + 1;
+  }
+  window_ = {};
+  return end;
+}
+
+// Earlier segments need no synced place: the checksum in the next segment's
+// header covers all their records.
+Status WalReader::CheckSyncedPart() const {
+  constexpr uint64_t kHeaderRecords = 2;  // crc, metadata
+  CHECK(stopped_);
+  if (!status_.ok() && (!in_last_segment() || !IsDamage(status_))) {
+    return status_;
+  }
+  RETURN_IF_ERROR(files_.CheckLastSegment());
+  if (records_in_segment_ < kHeaderRecords) {
+    return status_.ok() ? Fault("the segment header is truncated") : status_;
+  }
+  if (synced_offset_ == 0 || !files_.synced ||
+      synced_crc_ == files_.synced->crc) {
+    return Status::Ok();
+  }
+  if (offset_ >= synced_offset_) {
+    return DataLossError(path() + " offset " + std::to_string(synced_offset_) +
+                         ": the records up to here are not those that were "
+                         "synced; the file is from another log");
+  }
+  const Status found = status_.ok() ? Fault("the log ends here") : status_;
+  return found.WithMessage(found.message() + ", but " +
+                           files_.synced->SyncedText());
+}
+
+StatusOr<uint64_t> WalReader::JudgeEnd(uint64_t max_batch_bytes) {
+  RETURN_IF_ERROR(CheckSyncedPart());
+  // After the synced place, a torn write begins within one batch. So a gigabyte
+  // of unused space need not be read.
+  uint64_t end = file_bytes_;
+  if (offset_ == synced_offset_) {
+    ASSIGN_OR_RETURN(end, EndOfData(offset_ + max_batch_bytes));
+  }
+  if (end > offset_) {
+    ASSIGN_OR_RETURN(end, EndOfData(file_bytes_));
+  }
+  if (end == offset_ && status_.ok()) return 0;
+  // Only the pages that are examined take memory.
+  const uint64_t size = std::min(file_bytes_, end + 2 * kSectorBytes);
+  ASSIGN_OR_RETURN(const auto mapping,
+                   file()->Map(size, {.random = false, .zero_on_fault = true}));
+  const Tail tail = ExamineTail({mapping->data(), size}, segment().sequence,
+                                offset_, max_batch_bytes);
+  if (tail.kind == Tail::Kind::kTorn) return tail.end;
+  const Status found = status_.ok() ? Fault("invalid record") : status_;
+  if (tail.why.empty()) return found;
+  return found.WithMessage(found.message() + " (" + tail.why + ")");
 }
 
 }  // namespace strata::wal

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "wal/tail.h"
-
 namespace strata::wal {
 namespace {
 
@@ -180,77 +178,37 @@ Status Replay::CheckEnd() const {
   return Status::Ok();
 }
 
-namespace {
-
-std::string Place(const WalReader& reader) {
-  return reader.path() + " offset " + std::to_string(reader.offset());
-}
-
-}  // namespace
-
-StatusOr<uint64_t> JudgeTail(const WalReader& reader,
-                             uint64_t records_in_segment,
-                             uint64_t max_batch_bytes) {
-  constexpr uint64_t kHeaderRecords = 2;  // crc, metadata
-  const bool may_be_torn = reader.in_last_segment() &&
-                           records_in_segment >= kHeaderRecords &&
-                           (reader.status().ok() || IsDamage(reader.status()));
-  if (!may_be_torn) {
-    return reader.status().ok()
-               ? DataLossError(Place(reader) +
-                               ": the segment header is truncated")
-               : reader.status();
+Status LogImage::SetEnd(WalReader* reader, uint64_t max_batch_bytes) {
+  ASSIGN_OR_RETURN(torn_end, reader->JudgeEnd(max_batch_bytes));
+  end.segment = reader->segment();
+  end.offset = reader->offset();
+  end.crc = reader->crc();
+  if (torn_end != 0) {
+    content.cut_tail = reader->where() + ": " +
+                       std::to_string(torn_end - end.offset) +
+                       " bytes of a torn write";
   }
-  const Tail tail =
-      ExamineTail(reader.segment(), reader.offset(), max_batch_bytes);
-  if (tail.kind == Tail::Kind::kTorn) return tail.end;
-  if (tail.kind == Tail::Kind::kClean && reader.status().ok()) return 0;
-  const Status found = reader.status().ok()
-                           ? DataLossError(Place(reader) + ": invalid record")
-                           : reader.status();
-  return found.WithMessage(found.message() + " (" + tail.why + ")");
+  return Status::Ok();
 }
 
-StatusOr<LogImage> ReadLog(std::vector<Segment> segments,
-                           const WalSnapshot& start, LogIndex durable_index,
-                           uint64_t max_batch_bytes,
+StatusOr<LogImage> ReadLog(LogFiles files, const WalSnapshot& start,
+                           LogIndex durable_index, uint64_t max_batch_bytes,
                            const EntryFilter& filter) {
-  Replay replay(start, segments.front().name.first_index, durable_index,
-                filter);
-  WalReader reader(std::move(segments));
+  Replay replay(start, files.names.front().first_index, durable_index, filter);
+  WalReader reader(std::move(files));
   LogImage image;
-  uint64_t records_in_segment = 0;
   while (reader.Next()) {
     image.last = reader.offset();
-    records_in_segment = reader.offset() == 0 ? 1 : records_in_segment + 1;
     if (Status status = replay.Add(reader.record()); !status.ok()) {
-      return status.WithContext(Place(reader));
+      return status.WithContext(reader.where());
     }
   }
-  if (reader.offset() == 0) records_in_segment = 0;
-  ASSIGN_OR_RETURN(const uint64_t torn_end,
-                   JudgeTail(reader, records_in_segment, max_batch_bytes));
-  if (Status status = replay.CheckEnd(); !status.ok()) {
-    return status.WithContext(Place(reader));
-  }
+  const Status complete = replay.CheckEnd();
   image.content = std::move(replay.content());
-  image.last_index = std::max(replay.last_index(), start.index);
-  image.end = reader.offset();
-  image.crc = reader.crc();
-  image.torn_end = torn_end;
-  if (torn_end != 0) {
-    image.content.cut_tail = Place(reader) + ": " +
-                             std::to_string(torn_end - image.end) +
-                             " bytes of a torn write";
-  }
-  image.segments = reader.TakeSegments();
+  image.end.last_index = std::max(replay.last_index(), start.index);
+  RETURN_IF_ERROR(image.SetEnd(&reader, max_batch_bytes));
+  RETURN_IF_ERROR(complete.WithContext(reader.where()));
   return image;
-}
-
-Status CutTail(File* tail, const LogImage& image) {
-  if (image.torn_end == 0) return Status::Ok();
-  const std::string zeros(image.torn_end - image.end, '\0');
-  return tail->WriteAt(image.end, zeros);
 }
 
 }  // namespace strata::wal

@@ -58,30 +58,20 @@ class Replay {
 
 // A log that was read to its end.
 struct LogImage {
-  std::vector<Segment> segments;
   WalContent content;
-  LogIndex last_index;
-  uint64_t end = 0;       // of the last record, in the last segment
-  uint64_t last = 0;      // its start
-  uint32_t crc = 0;       // the checksum there
+  LogPlace end;           // after the last record, in the last segment
+  uint64_t last = 0;      // that record's offset
   uint64_t torn_end = 0;  // non-zero bytes from `end` to here are torn
+
+  // Sets `end`, except for its index, and what describes a torn end. Returns
+  // the error if `reader` has stopped at damage.
+  Status SetEnd(WalReader* reader, uint64_t max_batch_bytes);
 };
 
-// Classifies the bytes after the last record, once `reader` has stopped.
-// Returns 0 for a clean end, the end of a torn tail, or the error for damage.
-StatusOr<uint64_t> JudgeTail(const WalReader& reader,
-                             uint64_t records_in_segment,
-                             uint64_t max_batch_bytes);
-
-// Reads the whole log and classifies its tail. Modifies nothing.
-StatusOr<LogImage> ReadLog(std::vector<Segment> segments,
-                           const WalSnapshot& start, LogIndex durable_index,
-                           uint64_t max_batch_bytes,
+// Reads all of `files` and classifies the log's tail. Modifies nothing.
+StatusOr<LogImage> ReadLog(LogFiles files, const WalSnapshot& start,
+                           LogIndex durable_index, uint64_t max_batch_bytes,
                            const EntryFilter& filter = {});
-
-// Zeroes everything after the last record; `tail` is the last segment. Does not
-// sync.
-Status CutTail(File* tail, const LogImage& image);
 
 }  // namespace strata::wal
 

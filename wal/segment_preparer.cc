@@ -95,9 +95,12 @@ Status SegmentPreparer::TryReach(uint64_t sequence, const Goal& goal,
     segment->bytes = goal.bytes;
   }
   if (!goal.filled || segment->fill != nullptr) return Status::Ok();
-  ASSIGN_OR_RETURN(segment->fill,
-                   StartZeroFill(env_, segment->path, 0, goal.bytes, options_,
-                                 zeros_paused_));
+  auto fill = StartZeroFill(env_, segment->path, 0, goal.bytes, options_,
+                            zeros_paused_);
+  // A file in use cannot be opened again once a copy has linked to it. Without
+  // the zeros a sync is only slower.
+  if (fill.status().reason() == Reason::kLockHeld) return Status::Ok();
+  ASSIGN_OR_RETURN(segment->fill, std::move(fill));
   return Status::Ok();
 }
 

@@ -42,8 +42,8 @@ bool MissesSector(std::string_view segment, uint64_t begin, uint64_t end) {
 }
 
 // Whether the start of a body, which was written because it shares the length
-// field's sector, is consistent with `body_bytes`: type, crc, then data that
-// fills the rest.
+// field's sector, is consistent with `body_bytes`: type, perhaps a sync mark,
+// crc, then data that fills the rest.
 bool BodyFitsLength(std::string_view start, uint64_t body_bytes) {
   uint64_t type = 0;
   uint64_t crc = 0;
@@ -54,6 +54,11 @@ bool BodyFitsLength(std::string_view start, uint64_t body_bytes) {
   if (!ConsumeVarint64(&rest, &type)) return false;
   if (!ConsumeVarint64(&rest, &crc) || crc != 0x10) return false;
   if (!ConsumeVarint64(&rest, &crc)) return false;
+  if (start.size() - rest.size() < body_bytes && rest.starts_with('\x10')) {
+    if (start.size() < 24) return true;  // as above, with a mark
+    rest.remove_prefix(1);
+    if (!ConsumeVarint64(&rest, &crc)) return false;
+  }
   if (start.size() - rest.size() == body_bytes) return true;  // no data
   if (!ConsumeVarint64(&rest, &type) || type != 0x1a) return false;
   if (!ConsumeVarint64(&rest, &data_bytes)) return false;
@@ -80,18 +85,6 @@ bool LooksTorn(std::string_view segment, uint64_t offset) {
          MissesSector(segment, body, body_end);
 }
 
-// The size of the record at `offset`, if the start of its body agrees with its
-// length; otherwise 0.
-uint64_t ConfirmedBytes(std::string_view segment, uint64_t offset) {
-  constexpr uint64_t kStartBytes = 32;
-  const uint64_t bytes = ParseFrame(segment, offset).bytes;
-  const uint64_t body = offset + kLengthBytes;
-  if (bytes <= kLengthBytes || body + kStartBytes > segment.size()) return 0;
-  const bool agrees = BodyFitsLength(segment.substr(body, kStartBytes),
-                                     BodyBytes(segment, offset));
-  return agrees ? bytes : 0;
-}
-
 // The offset of two records at or after `from` that follow one another by their
 // checksums, or 0.
 uint64_t FindLaterRecords(std::string_view segment, uint64_t from) {
@@ -110,6 +103,16 @@ uint64_t FindLaterRecords(std::string_view segment, uint64_t from) {
 
 }  // namespace
 
+uint64_t ConfirmedBytes(std::string_view segment, uint64_t offset) {
+  constexpr uint64_t kStartBytes = 32;
+  const uint64_t bytes = ParseFrame(segment, offset).bytes;
+  const uint64_t body = offset + kLengthBytes;
+  if (bytes <= kLengthBytes || body + kStartBytes > segment.size()) return 0;
+  const bool agrees = BodyFitsLength(segment.substr(body, kStartBytes),
+                                     BodyBytes(segment, offset));
+  return agrees ? bytes : 0;
+}
+
 bool HasWrongLength(std::string_view segment, uint64_t offset) {
   const uint64_t next = SectorEnd(offset);
   return next + kSectorBytes <= segment.size() &&
@@ -118,7 +121,7 @@ bool HasWrongLength(std::string_view segment, uint64_t offset) {
          ConfirmedBytes(segment, offset) == 0;
 }
 
-Tail ExamineTail(std::string_view segment, uint64_t offset,
+Tail ExamineTail(std::string_view segment, uint64_t sequence, uint64_t offset,
                  uint64_t max_batch_bytes) {
   if (offset >= segment.size()) return Tail{};
   const size_t end = EndOfData(segment);
@@ -133,6 +136,12 @@ Tail ExamineTail(std::string_view segment, uint64_t offset,
   if (!LooksTorn(segment, offset)) {
     tail.kind = Tail::Kind::kDamaged;
     tail.why = "all sectors of the record were written";
+    return tail;
+  }
+  for (uint64_t at = offset + kLengthBytes; at < end; at += kLengthBytes) {
+    if (!HasSyncMark(segment, sequence, at)) continue;
+    tail.kind = Tail::Kind::kDamaged;
+    tail.why = "the log was synced up to offset " + std::to_string(at);
     return tail;
   }
   // A record that is larger than a batch may hold anything, even another log.

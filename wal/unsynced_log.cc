@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "wal/format.h"
-#include "wal/reader.h"
+#include "wal/log_files.h"
 #include "wal/segment_preparer.h"
 #include "wal/tail.h"
 
@@ -14,7 +14,6 @@ namespace strata::wal {
 namespace {
 
 constexpr uint64_t kMaxMarkerBytes = 64 << 10;
-// WalReader refuses a larger segment.
 constexpr uint64_t kMaxReplacementBytes = uint64_t{1} << 30;
 
 // Parses the record at `offset`. It is kBroken unless it continues `*crc`.
@@ -49,12 +48,12 @@ StatusOr<UnsyncedLog> ReadMarker(Env* env, const std::string& path) {
 }
 
 // Whether a crash explains that reading stops at `frame`.
-bool MayBeUnwritten(std::string_view segment, uint64_t offset,
-                    const Frame& frame) {
+bool MayBeUnwritten(std::string_view segment, uint64_t sequence,
+                    uint64_t offset, const Frame& frame) {
   constexpr uint64_t kPageBytes = 4096;
   if (offset == 0) return AllZero(segment.substr(0, kSectorBytes));
   if (HasWrongLength(segment, offset)) return false;
-  if (ExamineTail(segment, offset, kMaxReplacementBytes).kind !=
+  if (ExamineTail(segment, sequence, offset, kMaxReplacementBytes).kind !=
       Tail::Kind::kDamaged) {
     return true;
   }
@@ -80,7 +79,8 @@ class Salvage {
       : log_(std::move(marker)), applied_(applied) {}
 
   // Returns whether the next segment may continue this one.
-  StatusOr<bool> AddSegment(const std::string& path, std::string_view bytes) {
+  StatusOr<bool> AddSegment(const std::string& path, uint64_t sequence,
+                            std::string_view bytes) {
     // Not continued from the segment before, which may have lost its last
     // state.
     std::optional<uint32_t> crc;
@@ -91,7 +91,7 @@ class Salvage {
         const Status added = Add(frame.record);
         if (!added.ok()) return added.WithContext(place());
         at += frame.bytes;
-      } else if (MayBeUnwritten(bytes, at, frame)) {
+      } else if (MayBeUnwritten(bytes, sequence, at, frame)) {
         return at > 0 && frame.kind == Frame::Kind::kNone;
       } else {
         return DataLossError(place() +
@@ -187,7 +187,8 @@ StatusOr<std::optional<UnsyncedLog>> ReadUnsyncedLog(
     const std::string path = JoinPath(directory, names[next].ToString());
     ASSIGN_OR_RETURN(const std::string bytes,
                      ReadFile(env, path, kMaxReplacementBytes));
-    ASSIGN_OR_RETURN(const bool whole, salvage.AddSegment(path, bytes));
+    ASSIGN_OR_RETURN(const bool whole,
+                     salvage.AddSegment(path, names[next].sequence, bytes));
     if (!whole || next + 1 == names.size() ||
         names[next + 1].first_index != salvage.end() + 1) {
       return salvage.Finish(directory);

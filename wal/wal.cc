@@ -7,18 +7,15 @@
 #include "wal/format.h"
 #include "wal/reader.h"
 #include "wal/recovery.h"
+#include "wal/resume.h"
 #include "wal/segment_preparer.h"
+#include "wal/synced_file.h"
 #include "wal/writer.h"
 
 namespace strata {
 namespace {
 
-using wal::LogImage;
-using wal::LogPoint;
-using wal::Segment;
 using wal::SegmentName;
-using wal::SegmentPreparer;
-using wal::Writer;
 
 // The first records of a new log. `*crc` becomes their checksum.
 std::string FirstHeader(std::string_view metadata, uint32_t* crc) {
@@ -39,22 +36,6 @@ Status CheckFree(Env* env, const std::string& directory) {
                 directory +
                     ": cannot create a log: the directory already contains " +
                     files[0]);
-}
-
-// Makes the recovered records durable. They may be only in the page cache, if
-// the previous process was killed before its sync or after a failed one. In the
-// latter case another sync would do nothing, so the last batch is rewritten
-// first.
-Status SettleRecords(Env* env, const std::string& directory, File* tail,
-                     const LogImage& image, uint64_t max_batch_bytes) {
-  const uint64_t begin =
-      std::min(image.last, image.end - std::min(image.end, max_batch_bytes));
-  std::string batch(image.end - begin, '\0');
-  RETURN_IF_ERROR(tail->ReadAt(begin, batch.size(), batch.data()));
-  RETURN_IF_ERROR(tail->WriteAt(begin, batch));
-  RETURN_IF_ERROR(tail->Sync());
-  RETURN_IF_ERROR(env->SyncDir(directory));
-  return env->SyncDir(DirName(directory));
 }
 
 // Whether the segment follows the entry of `start`, and has the record of that
@@ -84,20 +65,6 @@ bool BeginsAt(Env* env, const std::string& directory, const SegmentName& name,
   }
 }
 
-// Adds the segments that precede `segments`, so that they can be released too.
-std::vector<Segment> WithOlder(const std::vector<SegmentName>& names,
-                               const std::string& directory,
-                               std::vector<Segment> segments) {
-  std::vector<Segment> all;
-  for (const SegmentName& name : names) {
-    if (name == segments.front().name) break;
-    all.push_back(
-        Segment{.name = name, .path = JoinPath(directory, name.ToString())});
-  }
-  std::move(segments.begin(), segments.end(), std::back_inserter(all));
-  return all;
-}
-
 }  // namespace
 
 StatusOr<std::unique_ptr<Wal>> Wal::Create(Env* env,
@@ -110,29 +77,31 @@ StatusOr<std::unique_ptr<Wal>> Wal::Create(Env* env,
   RETURN_IF_ERROR(env->RemoveAll(temporary));
   RETURN_IF_ERROR(env->MakeDirs(temporary));
 
-  LogPoint point;
-  const std::string header = FirstHeader(metadata, &point.crc);
-  Segment segment;
-  const std::string name = segment.name.ToString();
-  ASSIGN_OR_RETURN(segment.file,
-                   env->Open(JoinPath(temporary, name), OpenMode::kCreateNew));
-  segment.path = JoinPath(directory, name);
-  RETURN_IF_ERROR(segment.file->Lock());
-  File* file = segment.file.get();
-  std::vector<Segment> segments;
-  segments.push_back(std::move(segment));
-  auto writer = std::make_unique<Writer>(env, directory, std::string(metadata),
-                                         options, logger, std::move(segments),
-                                         header.size(), point);
+  wal::LogPlace end;
+  const std::string header = FirstHeader(metadata, &end.crc);
+  end.offset = header.size();
+  wal::LockedLog log = {.files = {env, directory, {end.segment}}, .last = {}};
+  ASSIGN_OR_RETURN(log.last,
+                   env->Open(JoinPath(temporary, end.segment.ToString()),
+                             OpenMode::kCreateNew));
+  File* const file = log.last.get();
+  RETURN_IF_ERROR(file->Lock());
+  auto writer =
+      std::make_unique<wal::Writer>(std::move(log), std::string(metadata),
+                                    options, logger, end, raft::HardState{});
 
   RETURN_IF_ERROR(wal::WriteSmallSegment(file, header, options));
   if (options.fsync) {
+    // Created here, so that its name needs no sync of its own.
+    RETURN_IF_ERROR(
+        env->Open(JoinPath(temporary, wal::kSyncedFile), OpenMode::kCreateNew)
+            .status());
     RETURN_IF_ERROR(file->Sync());
     RETURN_IF_ERROR(env->SyncDir(temporary));
   }
   RETURN_IF_ERROR(env->Rename(temporary, directory));
   if (options.fsync) RETURN_IF_ERROR(env->SyncDir(DirName(directory)));
-  RETURN_IF_ERROR(writer->Init());
+  RETURN_IF_ERROR(writer->Init(std::nullopt));
   return writer;
 }
 
@@ -141,40 +110,22 @@ StatusOr<std::unique_ptr<Wal>> Wal::Open(Env* env, const std::string& directory,
                                          LogIndex durable_index,
                                          const WalOptions& options,
                                          Logger* logger, WalContent* content) {
-  ASSIGN_OR_RETURN(const std::vector<SegmentName> names,
-                   wal::ListSegments(env, directory));
-  ASSIGN_OR_RETURN(std::vector<SegmentName> selected,
-                   wal::SelectSegments(names, directory, start.index));
+  ASSIGN_OR_RETURN(wal::LockedLog log,
+                   wal::LockLog(env, directory, OpenMode::kReadWrite));
+  RETURN_IF_ERROR(log.files.CheckLastSegment());
+  ASSIGN_OR_RETURN(
+      std::vector<SegmentName> selected,
+      wal::SelectSegments(log.files.names, directory, start.index));
   if (selected.size() > 1 && BeginsAt(env, directory, selected[1], start)) {
     selected.erase(selected.begin());
   }
   ASSIGN_OR_RETURN(
-      std::vector<Segment> segments,
-      wal::OpenSegments(env, directory, selected, OpenMode::kReadWrite));
-  ASSIGN_OR_RETURN(LogImage image,
-                   wal::ReadLog(std::move(segments), start, durable_index,
-                                options.max_batch_bytes, options.filter));
+      wal::LogImage image,
+      wal::ReadLog(log.files.With(std::move(selected)), start, durable_index,
+                   options.max_batch_bytes, options.filter));
   if (options.accept) RETURN_IF_ERROR(options.accept(image.content));
-  File* const tail = image.segments.back().file.get();
-  RETURN_IF_ERROR(CutTail(tail, image));
-  const bool durable = options.just_created && image.torn_end == 0 &&
-                       image.last_index == LogIndex(0) &&
-                       image.content.hard_state == raft::HardState{};
-  if (options.fsync && !durable) {
-    RETURN_IF_ERROR(
-        SettleRecords(env, directory, tail, image, options.max_batch_bytes));
-  }
-  // Linux may have cached the unused rest in units of megabytes, and would
-  // count all of a unit as written with each record in it.
-  tail->DropCache(image.end);
-  RETURN_IF_ERROR(SegmentPreparer::RemoveLeftovers(env, directory));
-  const LogPoint point{.crc = image.crc,
-                       .last_index = image.last_index,
-                       .hard_state = image.content.hard_state};
-  auto writer = std::make_unique<Writer>(
-      env, directory, image.content.metadata, options, logger,
-      WithOlder(names, directory, std::move(image.segments)), image.end, point);
-  RETURN_IF_ERROR(writer->Init());
+  ASSIGN_OR_RETURN(std::unique_ptr<Wal> writer,
+                   wal::ResumeLog(std::move(log), &image, options, logger));
   *content = std::move(image.content);
   return writer;
 }
@@ -199,10 +150,7 @@ StatusOr<std::vector<WalSnapshot>> Wal::ReadSnapshots(
   } else {
     names = wal::NewestRun(names);
   }
-  ASSIGN_OR_RETURN(
-      std::vector<Segment> segments,
-      wal::OpenSegments(env, directory, names, OpenMode::kReadOnly));
-  wal::WalReader reader(std::move(segments));
+  wal::WalReader reader({env, directory, std::move(names)});
   std::vector<WalSnapshot> snapshots;
   LogIndex commit;
   while (reader.Next()) {

@@ -18,7 +18,8 @@
 
 namespace strata {
 
-class LogSpace;  // wal/log_space.h
+class FileWatch;  // base/posix/file_watch.h
+class LogSpace;   // wal/log_space.h
 struct WalContent;
 
 // Bounds the memory of Wal::Open, which then omits old entries that are below
@@ -96,11 +97,11 @@ struct WalContent {
 // allocation or a write: all records appended since the last Sync or Write are
 // dropped, and the log stays usable.
 //
-// Open distinguishes a torn tail from damage (see wal/format.md). Damage
-// returns DataLoss with file and offset, and nothing is modified. A torn tail,
-// which was never reported as durable, is cut off. All records that Open
-// returns are durable, even if they were read from the page cache after a
-// failed sync.
+// The log records how far it was synced, so Open distinguishes a torn tail from
+// damage (see wal/format.md). Damage returns DataLoss with file and offset, and
+// nothing is modified. A torn tail is saved to a file and cut off. All records
+// that Open returns are durable, even if they were read from the page cache
+// after a failed sync.
 //
 // wal/reader.h iterates over a log's records for tools.
 class Wal {
@@ -179,6 +180,11 @@ class Wal {
   // From now on the log gives up space when the disk runs low, and may use the
   // reserve of `space`, which outlives it. Call at most once.
   virtual void ShareDisk(LogSpace* space) = 0;
+
+  // Watches the last segment, and what the caller adds. Writes fail as on a
+  // failed disk soon after such a file is gone, if the log has a background
+  // loop. Null if the log has no files. Any thread.
+  virtual std::shared_ptr<FileWatch> files() const { return nullptr; }
 
   struct Stats {
     uint64_t bytes_written = 0;

@@ -9,6 +9,7 @@
 
 #include "base/env.h"
 #include "wal/reader.h"
+#include "wal/synced_file.h"
 #include "wal/wal_suite.h"
 
 namespace strata {
@@ -53,7 +54,12 @@ class WalTest : public ::testing::Test {
       ASSERT_TRUE(wal->Sync().ok());
     }
   }
-  std::vector<std::string> Files() { return *env_->List(directory_); }
+  // The segments, and the prepared one.
+  std::vector<std::string> Files() {
+    std::vector<std::string> names = *env_->List(directory_);
+    std::erase(names, wal::kSyncedFile);
+    return names;
+  }
 
   Env* const env_ = Env::Posix();
   std::string root_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/host/fault_domain.h"
+#include "base/shortage.h"
 
 namespace strata::wal {
 namespace {
@@ -23,32 +24,52 @@ constexpr uint64_t kWritesBeforeMapping = 32;
 
 }  // namespace
 
-Writer::Writer(Env* env, std::string directory, std::string metadata,
-               const WalOptions& options, Logger* logger,
-               std::vector<Segment> segments, uint64_t end,
-               const LogPoint& point)
-    : env_(env),
-      directory_(std::move(directory)),
+Writer::Writer(LockedLog log, std::string metadata, const WalOptions& options,
+               Logger* logger, const LogPlace& end,
+               const raft::HardState& state)
+    : env_(log.files.env),
+      directory_(std::move(log.files.directory)),
       metadata_(std::move(metadata)),
       options_(options),
       logger_(logger),
-      segments_(std::move(segments)),
-      end_(end),
-      written_(point),
-      gathered_(point),
-      preparer_(env, directory_, options, logger),
-      reclaimer_(options.background) {}
-
-Writer::~Writer() {
-  if (space_ != nullptr) space_->SetSpareRemover(nullptr);
-  if (fill_ != nullptr) fill_->Stop();
+      watch_(std::make_shared<FileWatch>(env_, options.background)),
+      end_(end.offset),
+      written_{end.crc, end.last_index, state},
+      gathered_(written_),
+      preparer_(env_, directory_, options, logger),
+      synced_(env_, directory_, options.map_anywhere),
+      reclaimer_(options.background) {
+  for (const SegmentName& name : log.files.names) segments_.push_back({name});
+  segments_.back().file = std::move(log.last);
 }
 
-Status Writer::Init() {
+Writer::~Writer() {
+  watch_->StopPolling();
+  if (space_ != nullptr) space_->SetSpareRemover(nullptr);
+  if (fill_ != nullptr) fill_->Stop();
+  // If this fails, the file lags as it may after any power loss.
+  if (stats_.syncs > 0 && dead_.ok()) {
+    Contain([this] { return synced_.Sync(); }).IgnoreError();
+  }
+}
+
+Status Writer::Init(const std::optional<LogPlace>& synced) {
   ASSIGN_OR_RETURN(allocated_, tail()->Size());
+  if (options_.fsync) RETURN_IF_ERROR(synced_.Open(end(), synced));
+  watch_->Add(PathOf(segments_.back().name));
   window_ = AppendWindow::Of(tail(), options_.map_anywhere);
   PrepareNext();
   return Status::Ok();
+}
+
+std::vector<SegmentName> Writer::SegmentsFrom(LogIndex index) const {
+  auto segment = std::ranges::upper_bound(
+      segments_, index, {},
+      [](const Segment& each) { return each.name.first_index; });
+  if (segment != segments_.begin()) --segment;
+  std::vector<SegmentName> names;
+  for (; segment != segments_.end(); ++segment) names.push_back(segment->name);
+  return names;
 }
 
 void Writer::ShareDisk(LogSpace* space) {
@@ -114,10 +135,18 @@ void Writer::ReportState() {
        .growth_bytes = 2 * full - std::min(full, allocated_) - spare});
 }
 
+// The sync mark for a record at end_, or 0 if the log is not synced up to
+// there.
+uint32_t Writer::MarkAtEnd() const {
+  if (unsynced_ > 0 || !Syncs()) return 0;
+  return SyncMark(segments_.back().name.sequence, end_);
+}
+
 void Writer::Gather(RecordType type, std::string_view data) {
   constexpr uint64_t kBesidesData = 64;
   CHECK_LT(data.size() + kBesidesData, kMaxBodyBytes);
-  AppendRecord(&pending_, type, data, &gathered_.crc);
+  AppendRecord(&pending_, type, data, &gathered_.crc,
+               pending_.empty() ? MarkAtEnd() : 0);
 }
 
 void Writer::Append(std::span<const raft::Entry> entries,
@@ -155,16 +184,33 @@ void Writer::AppendSnapshot(const WalSnapshot& snapshot) {
   Gather(RecordType::kSnapshot, EncodeSnapshot(snapshot));
 }
 
-Status Writer::Sync() {
+Status Writer::CheckUsable() {
   RETURN_IF_ERROR(dead_);
+  const Status files = watch_->CheckIfDue();
+  return files.ok() ? files : Die(files);
+}
+
+Status Writer::Sync() {
+  RETURN_IF_ERROR(CheckUsable());
   RETURN_IF_ERROR(EndDeferral());
-  if (!pending_.empty()) return Put(/*sync=*/true);
-  if (unsynced_ == 0) return Status::Ok();
-  return SyncTail();
+  if (!pending_.empty()) {
+    RETURN_IF_ERROR(Put(/*sync=*/true));
+  } else if (unsynced_ > 0) {
+    RETURN_IF_ERROR(SyncTail());
+  }
+  return NoteSynced();
+}
+
+// Only whole batches are recorded. The first parts of a large one are synced
+// too, but are retracted if the disk refuses the rest.
+Status Writer::NoteSynced() {
+  if (!Syncs()) return Status::Ok();
+  const Status status = synced_.Set(end());
+  return status.ok() ? status : Die(status);
 }
 
 Status Writer::Write() {
-  RETURN_IF_ERROR(dead_);
+  RETURN_IF_ERROR(CheckUsable());
   return pending_.empty() ? Status::Ok() : Put(/*sync=*/false);
 }
 
@@ -217,10 +263,10 @@ void Writer::DeferSyncs() {
 Status Writer::EndDeferral() {
   if (!marked_) return Status::Ok();
   deferred_ = false;
-  // Segments without a file are older than this Writer.
-  for (const Segment& segment : segments_) {
+  for (Segment& segment : segments_) {
     if (segment.file == nullptr || segment.file.get() == tail()) continue;
     if (Status status = segment.file->Sync(); !status.ok()) return Die(status);
+    segment.file.reset();
   }
   RETURN_IF_ERROR(SyncTail());
   Status status = SyncDirectory();
@@ -387,8 +433,9 @@ Status Writer::GrowTail(uint64_t end) {
     return Status::Ok();
   }
   // Without the zeros a sync is only slower.
-  auto fill = StartZeroFill(env_, segments_.back().path, std::max(before, end),
-                            bytes, options_, !zeros_.wanted());
+  auto fill =
+      StartZeroFill(env_, PathOf(segments_.back().name), std::max(before, end),
+                    bytes, options_, !zeros_.wanted());
   if (fill.ok()) fill_ = *std::move(fill);
   return Status::Ok();
 }
@@ -528,7 +575,7 @@ Status Writer::Rotate(SegmentKind kind) {
   }
   Status status = WriteHeader(kind, header, &next);
   if (status.ok()) {
-    status = env_->Rename(next.path, JoinPath(directory_, name.ToString()));
+    status = env_->Rename(next.path, PathOf(name));
   }
   if (!status.ok()) {
     preparer_.Discard(std::move(next));
@@ -538,6 +585,9 @@ Status Writer::Rotate(SegmentKind kind) {
   Adopt(std::move(next), name, header.size(), crc);
   // The rename has happened, durably or not, and cannot be undone.
   status = SyncDirectory();
+  // The loss of this segment must show even after a power loss.
+  if (status.ok()) status = NoteSynced();
+  if (status.ok() && Syncs()) status = synced_.Sync();
   return status.ok() ? status : Die(status);
 }
 
@@ -559,9 +609,10 @@ void Writer::Adopt(PreparedSegment next, const SegmentName& name,
   window_ = short_ ? nullptr
                    : AppendWindow::Of(next.file.get(), options_.map_anywhere);
   TrimLastSegment();
-  segments_.push_back(Segment{.name = name,
-                              .path = JoinPath(directory_, name.ToString()),
-                              .file = std::move(next.file)});
+  watch_->Add(PathOf(name));
+  watch_->Remove(PathOf(segments_.back().name));
+  if (!marked_) segments_.back().file.reset();
+  segments_.push_back({name, std::move(next.file)});
   fill_ = std::move(next.fill);
   end_ = header_bytes;
   allocated_ = std::max(header_bytes, next.bytes);
@@ -577,7 +628,7 @@ void Writer::TrimLastSegment() {
   if (fill_ != nullptr) fill_->Stop();
   if (Status status = tail()->Resize(end_); !status.ok()) {
     logger_->Warn("cannot release the unused space of a full log segment",
-                  {{"path", segments_.back().path}, {"error", status}});
+                  {{"path", PathOf(segments_.back().name)}, {"error", status}});
   }
 }
 
@@ -589,45 +640,56 @@ void Writer::Reframe() {
   for (uint64_t at = 0; at < pending_.size();) {
     const Frame frame = ParseFrame(pending_, at);
     CHECK(frame.kind == Frame::Kind::kRecord) << frame.fault;
-    AppendRecord(&scratch_, frame.record.type, frame.record.data, &crc);
+    AppendRecord(&scratch_, frame.record.type, frame.record.data, &crc,
+                 at == 0 ? MarkAtEnd() : 0);
     at += frame.bytes;
   }
   gathered_.crc = crc;
   std::swap(pending_, scratch_);
 }
 
-// Oldest first and one by one, so that a crash leaves no gap in the sequence.
 Status Writer::ReleaseTo(LogIndex index, uint64_t keep) {
+  if (keep == 0) return Release(index, UINT64_MAX);
+  if (IsLow()) return Release(std::max(index, snapshot_index_), /*keep=*/1);
+  return Release(index, keep);
+}
+
+// Oldest first and one by one, so that a crash leaves no gap in the sequence.
+Status Writer::Release(LogIndex index, uint64_t keep) {
   RETURN_IF_ERROR(dead_);
-  const bool low = IsLow();
-  if (keep == 0) {
-    keep = UINT64_MAX;
-  } else if (low) {
-    index = std::max(index, snapshot_index_);
-    keep = 1;
-  }
   // The newer segments' names must be durable, so that some segment is left.
   if (deferred_ && segments_.size() > keep) {
     RETURN_IF_ERROR(env_->SyncDir(directory_));
   }
   while ((segments_.size() > keep && segments_[1].name.first_index <= index) ||
          MustForgetOldest()) {
-    Segment& oldest = segments_.front();
-    if (oldest.file == nullptr) {
-      auto opened = env_->Open(oldest.path, OpenMode::kReadWrite);
-      if (opened.ok()) oldest.file = *std::move(opened);
-    }
-    // An earlier call may have removed it, and lacked a descriptor for the
-    // sync.
-    if (env_->Exists(oldest.path)) RETURN_IF_ERROR(env_->Remove(oldest.path));
-    if (Syncs()) RETURN_IF_ERROR(env_->SyncDir(directory_));
-    // The reclaimer is slow on purpose.
-    if (oldest.file != nullptr && !low) reclaimer_.Add(std::move(oldest.file));
-    segments_.erase(segments_.begin());
+    RETURN_IF_ERROR(RemoveOldest());
   }
   if (segments_.front().name.sequence >= cut_sequence_)
     forgotten_ = cut_request_;
   ReportState();
+  return Status::Ok();
+}
+
+Status Writer::RemoveOldest() {
+  const bool frees_slowly = !IsLow();
+  Segment& oldest = segments_.front();
+  const std::string path = PathOf(oldest.name);
+  if (frees_slowly && oldest.file == nullptr) {
+    // Opening a file with other hard links for writing would copy it.
+    const StatusOr<std::optional<Inode>> inode = InodeAt(env_, path);
+    if (inode.ok() && inode->value_or(Inode()).links <= 1) {
+      auto opened = env_->Open(path, OpenMode::kReadWrite);
+      if (opened.ok()) oldest.file = *std::move(opened);
+    }
+  }
+  // An earlier call may have removed it, and lacked a descriptor for the sync.
+  if (env_->Exists(path)) RETURN_IF_ERROR(env_->Remove(path));
+  if (Syncs()) RETURN_IF_ERROR(env_->SyncDir(directory_));
+  if (frees_slowly && oldest.file != nullptr) {
+    reclaimer_.Add(std::move(oldest.file));
+  }
+  segments_.pop_front();
   return Status::Ok();
 }
 
@@ -641,7 +703,8 @@ Wal::Stats Writer::GetStats() const {
 uint64_t Writer::TotalBytes() const {
   uint64_t total = allocated_;
   for (size_t i = 0; i + 1 < segments_.size(); ++i) {
-    const auto file = env_->Open(segments_[i].path, OpenMode::kReadOnly);
+    const auto file =
+        env_->Open(PathOf(segments_[i].name), OpenMode::kReadOnly);
     if (!file.ok()) continue;
     if (const auto bytes = (*file)->Size(); bytes.ok()) total += *bytes;
   }

@@ -3,7 +3,9 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -13,11 +15,13 @@
 #include "base/logger.h"
 #include "base/loop/reclaimer.h"
 #include "base/posix/append_window.h"
+#include "base/posix/file_watch.h"
 #include "base/status.h"
 #include "raft/types.h"
+#include "wal/log_files.h"
 #include "wal/log_space.h"
-#include "wal/reader.h"
 #include "wal/segment_preparer.h"
+#include "wal/synced_file.h"
 #include "wal/unsynced_log.h"
 #include "wal/wal.h"
 #include "wal/zero_fill.h"
@@ -35,15 +39,25 @@ struct LogPoint {
 // of the last segment.
 class Writer final : public Wal, public DeferrableLog {
  public:
-  // `segments` are open and locked; the last one ends at `end`, followed by
-  // zeros.
-  Writer(Env* env, std::string directory, std::string metadata,
-         const WalOptions& options, Logger* logger,
-         std::vector<Segment> segments, uint64_t end, const LogPoint& point);
+  // The log is durable up to `end`, and only zeros follow.
+  Writer(LockedLog log, std::string metadata, const WalOptions& options,
+         Logger* logger, const LogPlace& end, const raft::HardState& state);
   ~Writer() override;
 
-  // Call once, before any other method.
-  Status Init();
+  // Call once, before any other method. `synced` is what the log's synced file
+  // has now.
+  Status Init(const std::optional<LogPlace>& synced);
+
+  // The place after the records that were written.
+  LogPlace end() const {
+    return {segments_.back().name, end_, written_.crc, written_.last_index};
+  }
+  // The segments that have the entries from `index` on.
+  std::vector<SegmentName> SegmentsFrom(LogIndex index) const;
+
+  // ReleaseTo without its special cases: `keep` is at least 1, and low disk
+  // space does not raise `index`.
+  Status Release(LogIndex index, uint64_t keep);
 
   void Append(std::span<const raft::Entry> entries,
               const raft::HardState& hard_state) override;
@@ -61,6 +75,7 @@ class Writer final : public Wal, public DeferrableLog {
     return forgotten_ >= request;
   }
   void ShareDisk(LogSpace* space) override;
+  std::shared_ptr<FileWatch> files() const override { return watch_; }
   Stats GetStats() const override;
   uint64_t TotalBytes() const override;
   void DeferSyncs() override;
@@ -68,7 +83,21 @@ class Writer final : public Wal, public DeferrableLog {
   uint64_t TryWrite(const raft::Entry& entry) override;
 
  private:
+  struct Segment {
+    SegmentName name = {};
+    // Open and locked for the last segment, and for those that were closed
+    // while syncs were deferred.
+    std::unique_ptr<File> file = {};
+  };
+
   File* tail() { return segments_.back().file.get(); }
+  std::string PathOf(const SegmentName& name) const {
+    return JoinPath(directory_, name.ToString());
+  }
+  uint32_t MarkAtEnd() const;
+  Status CheckUsable();
+  Status NoteSynced();
+  Status RemoveOldest();
   void Gather(RecordType type, std::string_view data);
 
   Status Put(bool sync);
@@ -120,6 +149,7 @@ class Writer final : public Wal, public DeferrableLog {
   const std::string metadata_;
   const WalOptions options_;
   Logger* const logger_;
+  const std::shared_ptr<FileWatch> watch_;
 
   // Any thread. The numbers of the last Forget, and of the last one done.
   std::atomic<uint64_t> forget_requests_ = 0;
@@ -127,7 +157,7 @@ class Writer final : public Wal, public DeferrableLog {
   std::atomic<bool> deferred_ = false;  // written by the log's thread
 
   // Owned by the log's thread.
-  std::vector<Segment> segments_;   // the last one is written
+  std::deque<Segment> segments_;    // the last one is written
   std::shared_ptr<ZeroFill> fill_;  // of the last one; null if none
   uint64_t end_;                    // of the records in the last one
   uint64_t allocated_ = 0;          // of the last one
@@ -156,6 +186,7 @@ class Writer final : public Wal, public DeferrableLog {
   ZeroDemand zeros_;
   SegmentPreparer::Goal next_goal_;  // last given to preparer_
   SegmentPreparer preparer_;
+  SyncedFile synced_;
   Reclaimer reclaimer_;
 };
 

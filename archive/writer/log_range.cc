@@ -103,13 +103,12 @@ StatusOr<std::vector<raft::Entry>> ReadLogRange(Env* env,
   if (names.front().first_index <= range.from) {
     ASSIGN_OR_RETURN(names, wal::SelectSegments(names, directory, range.from));
   }
-  ASSIGN_OR_RETURN(
-      std::vector<wal::Segment> segments,
-      wal::OpenSegments(env, directory, names, OpenMode::kReadOnly));
-  wal::WalReader reader(std::move(segments));
+  wal::WalReader reader({env, directory, std::move(names)});
+  RETURN_IF_ERROR(reader.OpenAll());
   RangeCollector collector(range);
   while (!collector.done() && reader.Next()) {
-    RETURN_IF_ERROR(collector.Add(reader.record()).WithContext(reader.path()));
+    const Status added = collector.Add(reader.record());
+    if (!added.ok()) return added.WithContext(reader.path());
   }
   // The end of the last segment may be in the middle of a write.
   if (!collector.done() && !reader.in_last_segment()) {

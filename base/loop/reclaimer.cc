@@ -11,6 +11,8 @@ namespace {
 // The pause between two pieces. It is divided by the number of queued files, so
 // that no writer outruns the reclaimer.
 constexpr Duration kPiecePause = std::chrono::milliseconds(15);
+// Each queued file takes a descriptor. Further ones are freed in one step.
+constexpr size_t kMaxQueuedFiles = 8;
 
 // The size of `file` once the next piece is freed; 0 if the size is unknown.
 uint64_t BytesAfterPiece(const File& file) {
@@ -53,6 +55,7 @@ Reclaimer::~Reclaimer() {
 void Reclaimer::Add(std::unique_ptr<File> file) {
   if (queue_->loop == nullptr || !file->IsLastReference()) return;
   const MutexLock lock(&queue_->mutex);
+  if (queue_->files.size() == kMaxQueuedFiles) return;
   queue_->files.push_back(std::move(file));
   if (queue_->files.size() == 1) queue_->PostStep();
 }

@@ -61,6 +61,12 @@ bool AppendWindow::Advance(uint64_t offset, uint64_t bytes,
   return !failed_;
 }
 
+char* AppendWindow::PrepareHead(uint64_t bytes) {
+  const bool ready =
+      may_map_ && Map(0) && madvise(data_, bytes, MADV_POPULATE_WRITE) == 0;
+  return ready ? data_ : nullptr;
+}
+
 bool AppendWindow::Map(uint64_t begin) {
   Unmap();
   void* const memory =

@@ -39,6 +39,11 @@ class AppendWindow {
     return ready ? data_ + (offset - begin_) : nullptr;
   }
 
+  // Returns the address of the file's first `bytes`, for a caller that keeps
+  // overwriting those and calls nothing else; null after an error. Store inside
+  // TryAccess. REQUIRES: the file has them, and they are at most a page
+  char* PrepareHead(uint64_t bytes);
+
   // Up to this offset, Prepare makes no system call.
   uint64_t ready() const { return ready_; }
 

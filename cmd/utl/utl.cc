@@ -71,6 +71,7 @@ void AddCommands(Command* root) {
   wal->notes = "Example:\n\n  stratautl wal dump --data-dir data";
   AddWalDump(wal);
   AddWalCheck(wal);
+  AddWalRescue(wal);
   Command* archive = root->Add(
       "archive <command>", "A continuous backup: list, restore and verify it");
   archive->notes =

@@ -17,7 +17,7 @@ namespace strata {
 
 struct WriteAheadLogOptions {
   // The size of each of the log's files, from 64 KiB to 1 GiB. Space is freed
-  // in whole files, and each file takes a file descriptor.
+  // in whole files.
   uint64_t segment_bytes = 64 << 20;
   // `env` and `logger` must outlive the log.
   Env* env = Env::Posix();
@@ -27,8 +27,10 @@ struct WriteAheadLogOptions {
 // A durable sequence of records in a directory. The first record ever appended
 // has the position 1, and each further one the next number. Thread-safe.
 //
-// After a write or a sync has failed, even for a full disk, every call returns
-// that error. Open the log again, and next() tells which records it has.
+// On a full disk (Reason::kDiskFull), the records stay buffered for the next
+// Sync, and Replay and DropBefore still work. After any other failure of a
+// write or a sync, every call returns that error. Open the log again, and
+// next() tells which records it has.
 class WriteAheadLog {
  public:
   // Replay calls this for each record. If it returns an error, Replay stops and
@@ -38,10 +40,11 @@ class WriteAheadLog {
 
   static constexpr uint64_t kMaxRecordBytes = 64 << 20;
 
-  // Opens or creates the log, and verifies its records. It removes a torn end:
-  // the half-written records that a crash has left after the last Sync. For
-  // other damage it changes nothing, and returns DataLoss with the file and the
-  // offset. One process at a time can have a log open.
+  // Opens or creates the log, and verifies its records. It saves and removes a
+  // torn end: the half-written records that a crash has left after the last
+  // Sync. If synced records are damaged or missing, it changes nothing, and
+  // returns DataLoss with the file and the offset. One process at a time can
+  // have a log open; another gets Reason::kLockHeld.
   static StatusOr<std::unique_ptr<WriteAheadLog>> Open(
       const std::string& directory, const WriteAheadLogOptions& options = {});
 
@@ -57,7 +60,9 @@ class WriteAheadLog {
 
   // Syncs, and then visits the records from `position` to the last in order.
   // OutOfRange unless `position` is from first() to next(). `visit` may call
-  // the log, and does not see the records that are appended meanwhile.
+  // the log, and does not see the records that are appended meanwhile. On a
+  // full disk, this visits the durable records, and then returns the error of
+  // the sync.
   virtual Status Replay(uint64_t position, const Visitor& visit) = 0;
   // Durably drops the records before `position`, which is at most next().
   virtual Status DropBefore(uint64_t position) = 0;

@@ -169,10 +169,8 @@ std::string PointText(const LogSummary::Point& point) {
 StatusOr<LogSummary> ReadLogSummary(Env* env, const std::string& directory) {
   ASSIGN_OR_RETURN(const auto names, wal::ListSegments(env, directory));
   if (names.empty()) return DataLossError(directory + " has no log");
-  ASSIGN_OR_RETURN(auto segments,
-                   wal::OpenSegments(env, directory, wal::NewestRun(names),
-                                     OpenMode::kReadOnly));
-  wal::WalReader reader(std::move(segments));
+  wal::WalReader reader({env, directory, wal::NewestRun(names)});
+  RETURN_IF_ERROR(reader.OpenAll());
   LogSummarizer summarizer;
   while (reader.Next() && summarizer.Add(reader.record()).ok()) {
   }

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "base/mutex.h"
+#include "base/posix/file_watch.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "server/directory/data_dir.h"
@@ -103,6 +104,8 @@ struct MemberContext {
 
   // Owns world.env. Set before the parts are created; null in their tests.
   std::shared_ptr<DiskSpace> space;
+  // Watches the log and the database. Null if the member has no log.
+  std::shared_ptr<FileWatch> files;
   const NodeOptions options;
   const NodeDeps world;
   const MemberId self;

@@ -8,6 +8,7 @@
 #include "engine/convertible.h"
 #include "server/directory/data_dir.h"
 #include "server/layout.h"
+#include "wal/log_files.h"
 
 namespace strata::server {
 namespace {
@@ -171,6 +172,7 @@ StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
   // Spare segments have no records. etcd keeps a log that it has repaired.
   const Judge in_wal = [](std::string_view name, const std::string&) {
     if (name.ends_with(".wal.tmp")) return Fate::kRemove;  // of a rebuild
+    if (name.ends_with(wal::kTornExtension)) return Fate::kRemove;
     return name.ends_with(".broken") ? Fate::kReport : Fate::kKeep;
   };
   RETURN_IF_ERROR(Sweep(env, paths.member, in_member, &left));

@@ -92,6 +92,20 @@ void WarnOfNetworkFileSystem(const DataPaths& paths, const NodeDeps& world) {
   }
 }
 
+// Adds the database to the files that the log checks before it writes. Returns
+// null for a store without a log of its own.
+std::shared_ptr<FileWatch> WatchFiles(const NodeOptions& options,
+                                      const Wal& wal) {
+  std::shared_ptr<FileWatch> files = wal.files();
+  if (files == nullptr) return files;
+  const std::string database = DataPaths(options).database;
+  // LevelDB keeps only its lock open all the time.
+  files->Add(options.backend == BackendKind::kLevelDb
+                 ? JoinPath(database, "LOCK")
+                 : database);
+  return files;
+}
+
 // Brings the directory's whole log into its database.
 Status FlushStandalone(const NodeOptions& options, NodeDeps world) {
   world.replication = nullptr;
@@ -181,6 +195,7 @@ StatusOr<std::unique_ptr<Node>> Node::Open(const NodeOptions& options,
                    Auth::New(dir.level, options, given));
   auto member = std::make_unique<MemberContext>(options, world, dir);
   member->space = space;
+  member->files = WatchFiles(options, *dir.wal);
   ASSIGN_OR_RETURN(MemberStore store, OpenMemberStore(member.get(), &dir));
   auto node = std::make_unique<NodeImpl>(std::move(member), std::move(auth),
                                          std::move(store));
@@ -217,6 +232,13 @@ Status NodeImpl::Start(DataDir dir) {
   }
   if (*caught_up) expiry_.SetReplayed();
   keeper_.Start();
+  // A server's health checks must fail even while nobody writes.
+  const bool serves = !member_->options.checkpoint_on_stop ||
+                      member_->world.transport != nullptr;
+  if (serves && member_->files != nullptr) {
+    member_->files->StartPolling(
+        [this](const Status& lost) { member_->Fail(lost); });
+  }
   // A replicator may report its term only once it has started.
   const Term term = std::max(replication().term, dir.hard_state.term);
   member_->world.logger->Info(
@@ -405,6 +427,8 @@ NodeStats NodeImpl::stats() const {
 }
 
 Status NodeImpl::Stop() {
+  FileWatch* const files = member_->files.get();
+  if (files != nullptr) files->StopPolling();
   keeper_.Stop();
   expiry_.Stop();
   member_->space->Stop();
@@ -419,7 +443,9 @@ Status NodeImpl::Stop() {
   Status closed = store_.store->Close();
   if (closed.ok()) replicators_.Checkpoint();
   Status synced = replicators_.SyncLastWrites();
-  return closed.ok() ? synced : closed;
+  RETURN_IF_ERROR(closed);
+  RETURN_IF_ERROR(synced);
+  return files != nullptr ? files->Check() : Status::Ok();
 }
 
 }  // namespace strata::server

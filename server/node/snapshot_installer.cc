@@ -60,10 +60,12 @@ StatusOr<std::unique_ptr<engine::Store>> SnapshotInstaller::Open(
   const LogIndex index = snapshot->metadata.index;
   const NodeDeps& world = member_->world;
   const DataPaths paths(member_->options);
+  if (member_->files != nullptr) member_->files->Remove(paths.database);
   RETURN_IF_ERROR(engine::ReplaceBtreeFile(
       world.env, raft::IncomingDatabasePath(paths.snap, index),
       paths.database));
   ASSIGN_OR_RETURN(auto backend, OpenTables(member_->options, world, paths));
+  if (member_->files != nullptr) member_->files->Add(paths.database);
   engine::StoreOptions options = MakeStoreOptions(member_);
   // This runs on the flusher, which cannot be its own helper.
   if (options.helper == world.flusher) options.helper = nullptr;

@@ -1,62 +1,21 @@
 #include "server/repair/damaged_log.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
-#include "base/crc32c.h"
 #include "server/repair/findings.h"
-#include "wal/tail.h"
+#include "wal/salvage.h"
+#include "wal/synced_file.h"
 #include "wal/unsynced_log.h"
 
 namespace strata::server::repair {
-namespace {
-
-// Reads a whole segment. Blocks that the disk cannot read are filled with
-// invalid bytes, so that they count as damaged records.
-StatusOr<std::string> ReadDespiteErrors(const File& file) {
-  constexpr uint64_t kLargestSegment = uint64_t{1} << 30;
-  constexpr size_t kBlockBytes = 4096;
-  ASSIGN_OR_RETURN(const uint64_t size, file.Size());
-  std::string bytes(std::min(size, kLargestSegment), '\0');
-  if (file.ReadAt(0, bytes.size(), bytes.data()).ok()) return bytes;
-  for (size_t at = 0; at < bytes.size(); at += kBlockBytes) {
-    const size_t count = std::min(kBlockBytes, bytes.size() - at);
-    Status read = file.ReadAt(at, count, &bytes[at]);
-    if (read.ok()) continue;
-    if (!IsDamage(read)) return read;
-    std::fill_n(&bytes[at], count, '\xff');
-  }
-  return bytes;
-}
-
-bool ContinuesChecksum(const wal::Frame& frame, uint32_t crc) {
-  return frame.kind == wal::Frame::Kind::kRecord &&
-         crc32c::Extend(crc, frame.record.data) == frame.record.crc;
-}
-
-// Finds the next trustworthy record from `at` on. Each record's checksum
-// continues that of the previous one. So the first record after damage cannot
-// be verified, but its stored checksum verifies the second. Returns the offset
-// of the second, and sets `*crc` to that checksum.
-std::optional<uint64_t> Resynchronize(std::string_view bytes, uint64_t at,
-                                      uint32_t* crc) {
-  for (; at < bytes.size(); at += wal::kLengthBytes) {
-    const wal::Frame before = wal::ParseFrame(bytes, at);
-    if (before.kind != wal::Frame::Kind::kRecord) continue;
-    *crc = before.record.crc;
-    if (ContinuesChecksum(wal::ParseFrame(bytes, at + before.bytes), *crc))
-      return at + before.bytes;
-  }
-  return std::nullopt;
-}
-
-}  // namespace
 
 StatusOr<DamagedLog> DamagedLog::Open(const std::string& directory,
                                       const RepairOptions* options) {
   DamagedLog log(options);
-  std::vector<wal::SegmentName> names;
+  wal::LogFiles& log_files = log.log_.files;
+  log_files = {.env = options->env, .directory = directory};
+  std::vector<wal::SegmentName>& names = log_files.names;
   if (options->env->Exists(directory)) {
     ASSIGN_OR_RETURN(const auto files, options->env->List(directory));
     for (const std::string& file : files) {
@@ -65,12 +24,19 @@ StatusOr<DamagedLog> DamagedLog::Open(const std::string& directory,
       log.unsynced_ |= file == wal::kUnsyncedMarker;
     }
   }
-  if (names.empty()) log.faults_.push_back(directory + ": there is no log");
+  if (names.empty()) {
+    log.faults_.push_back(directory + ": there is no log");
+    return log;
+  }
   ASSIGN_OR_RETURN(
-      log.segments_,
-      wal::OpenSegments(options->env, directory, names, OpenMode::kReadOnly));
+      log.log_.last,
+      options->env->Open(log_files.PathOf(names.back()), OpenMode::kReadOnly));
+  RETURN_IF_ERROR(log.log_.last->Lock());
+  const auto synced = wal::ReadSyncedPlace(options->env, directory);
+  if (!IsDamage(synced.status())) {
+    ASSIGN_OR_RETURN(log_files.synced, synced);
+  }
   for (size_t i = 0; i < names.size(); ++i) {
-    RETURN_IF_ERROR(log.segments_[i].file->Lock());
     RETURN_IF_ERROR(ShowProgress(*options, {"checking", i, names.size()}));
     // Until the segment's first entry is read, only its name shows which index
     // the log has reached.
@@ -83,7 +49,11 @@ StatusOr<DamagedLog> DamagedLog::Open(const std::string& directory,
       }
       return Status::Ok();
     };
-    RETURN_IF_ERROR(log.Scan(i, note, &log.torn_end_));
+    RETURN_IF_ERROR(wal::SalvageSegment(log_files, i, note, &log.torn_end_));
+  }
+  if (const Status last = log_files.CheckLastSegment(); !last.ok()) {
+    NoteFault(last, &log.faults_);
+    log.ends_in_damage_ = true;
   }
   return log;
 }
@@ -93,43 +63,6 @@ void DamagedLog::EndAt(LogIndex applied) {
   restored_ = true;
   ends_in_damage_ = false;
   faults_.clear();
-}
-
-// Visits the records of a segment, and a DataLoss for each stretch of damage.
-// An ordinary open stops at a sector of zeros, which it takes for a torn write.
-// If intact records follow, the disk may have lost that sector instead, so this
-// continues after it.
-Status DamagedLog::Scan(size_t segment, const VisitRecord& visit,
-                        std::string* torn_end) const {
-  ASSIGN_OR_RETURN(const std::string bytes,
-                   ReadDespiteErrors(*segments_[segment].file));
-  uint32_t crc = wal::ParseFrame(bytes, 0).record.crc;
-  for (uint64_t at = 0;;) {
-    const wal::Frame frame = wal::ParseFrame(bytes, at);
-    const auto damage = [&] {
-      return DataLossError(segments_[segment].path + " offset " +
-                           std::to_string(at) + ": invalid record");
-    };
-    if (ContinuesChecksum(frame, crc)) {
-      RETURN_IF_ERROR(visit(frame.record));
-      crc = frame.record.crc;
-      at += frame.bytes;
-      continue;
-    }
-    const wal::Tail tail =
-        wal::ExamineTail(bytes, at, WalOptions().max_batch_bytes);
-    if (tail.kind == wal::Tail::Kind::kClean && at > 0) return Status::Ok();
-    const std::optional<uint64_t> next = Resynchronize(bytes, at, &crc);
-    if (!next && tail.kind == wal::Tail::Kind::kTorn) {
-      if (torn_end != nullptr)
-        *torn_end = std::to_string(tail.end - at) + " bytes at " +
-                    segments_[segment].path + " offset " + std::to_string(at);
-      return Status::Ok();
-    }
-    RETURN_IF_ERROR(visit(damage()));
-    if (!next) return Status::Ok();
-    at = *next;
-  }
 }
 
 // Updates the summary of the log with one record. No checksum covers a record's
@@ -215,11 +148,10 @@ Status DamagedLog::ForEach(
     const std::function<Status(const raft::Entry&)>& visit) const {
   constexpr uint64_t kEntriesPerProgress = 1024;
   const LogIndex begin = after;
-  for (size_t i = 0; i < segments_.size() && after < last_; ++i) {
-    if (i + 1 < segments_.size() &&
-        segments_[i + 1].name.first_index <= after + 1)
+  for (size_t i = 0; i < names().size() && after < last_; ++i) {
+    if (i + 1 < names().size() && names()[i + 1].first_index <= after + 1)
       continue;
-    RETURN_IF_ERROR(Scan(i, [&](const StatusOr<wal::Record>& record) -> Status {
+    const auto take = [&](const StatusOr<wal::Record>& record) -> Status {
       if (!record.ok() || record->type != wal::RecordType::kEntry)
         return Status::Ok();
       const StatusOr<raft::Entry> entry = raft::DecodeEntry(record->data);
@@ -232,7 +164,8 @@ Status DamagedLog::ForEach(
       }
       after = entry->index;
       return visit(*entry);
-    }));
+    };
+    RETURN_IF_ERROR(wal::SalvageSegment(log_.files, i, take));
   }
   return Status::Ok();
 }

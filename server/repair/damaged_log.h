@@ -7,7 +7,7 @@
 
 #include "raft/types.h"
 #include "strata/repair.h"
-#include "wal/reader.h"
+#include "wal/log_files.h"
 
 namespace strata::server::repair {
 
@@ -32,7 +32,7 @@ class DamagedLog {
   const std::string& torn_end() const { return torn_end_; }
   // The index at which the oldest segment begins, or 0 if there is no segment.
   LogIndex first() const {
-    return segments_.empty() ? LogIndex() : segments_[0].name.first_index;
+    return names().empty() ? LogIndex() : names()[0].first_index;
   }
   // The index of the last intact entry, or of a snapshot after it.
   LogIndex last() const { return last_; }
@@ -59,18 +59,18 @@ class DamagedLog {
     LogIndex last;
     Term term;
   };
-  using VisitRecord = std::function<Status(const StatusOr<wal::Record>&)>;
 
   explicit DamagedLog(const RepairOptions* options) : options_(options) {}
-  Status Scan(size_t segment, const VisitRecord& visit,
-              std::string* torn_end = nullptr) const;
+  const std::vector<wal::SegmentName>& names() const {
+    return log_.files.names;
+  }
   Status Note(const StatusOr<wal::Record>& record);
   void NoteEntry(const raft::Entry& entry);
   void DropFrom(LogIndex index);
   bool Has(LogIndex index, Term term) const;
 
   const RepairOptions* options_;
-  std::vector<wal::Segment> segments_;
+  wal::LockedLog log_;
   // Set if the log deferred its syncs. After a crash, such a log may end before
   // the database does, without any damage.
   bool unsynced_ = false;

@@ -94,9 +94,7 @@ StatusOr<std::string> Tool::ReencodeData(const wal::Record& record) {
 }
 
 Status Tool::ReencodeSegment(const wal::SegmentName& name) {
-  ASSIGN_OR_RETURN(auto segments, wal::OpenSegments(env_, wal_path(), {name},
-                                                    OpenMode::kReadOnly));
-  wal::WalReader reader(std::move(segments));
+  wal::WalReader reader({env_, wal_path(), {name}});
   std::string made;
   while (reader.Next()) {
     const wal::Record& record = reader.record();
@@ -111,7 +109,9 @@ Status Tool::ReencodeSegment(const wal::SegmentName& name) {
     wal::AppendRecord(&made, record.type, data, &crc_);
   }
   RETURN_IF_ERROR(reader.status());
-  if (made != reader.segment().substr(0, reader.offset())) {
+  ASSIGN_OR_RETURN(const std::string bytes,
+                   ReadFile(env_, reader.path(), 1 << 30));
+  if (made != bytes.substr(0, reader.offset())) {
     return DataLossError(reader.path() + " encodes to other bytes");
   }
   std::cout << "segments 1\nbytes " << made.size() << "\n";

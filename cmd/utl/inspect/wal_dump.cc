@@ -123,8 +123,9 @@ class Dumper {
     if (piece.kind == Kind::kZeros) {
       AddRow(piece, "zeros", nullptr, {.meaning = "not used yet"});
     } else if (piece.kind == Kind::kTorn) {
-      AddRow(piece, "torn", nullptr,
-             {.meaning = "a torn write; the server truncates it at startup"});
+      AddRow(
+          piece, "torn", nullptr,
+          {.meaning = "a torn write; the next open saves it and cuts it off"});
     } else {
       AddRow(piece, "damaged", nullptr, {.meaning = piece.fault.message()});
     }
@@ -169,11 +170,11 @@ Status DumpLog(const Context& context, const WalDumpArguments& options) {
   ASSIGN_OR_RETURN(const std::string path,
                    WalPath(context.env, options.target));
   // Fail on a locked log before the header is printed: --timeout may retry.
-  ASSIGN_OR_RETURN(const auto names, wal::ListSegments(context.env, path));
-  RETURN_IF_ERROR(OpenLog(context.env, path, names).status());
+  ASSIGN_OR_RETURN(const wal::LockedLog log, LockToRead(context, path));
   Dumper dumper(context, options);
-  const Status walked = WalkLog(
-      context, path, [&](const LogPiece& piece) { return dumper.Add(piece); });
+  const Status walked = WalkLog(context, log.files, [&](const LogPiece& piece) {
+    return dumper.Add(piece);
+  });
   return dumper.Finish(path, walked);
 }
 

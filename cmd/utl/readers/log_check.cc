@@ -5,7 +5,9 @@
 #include "cmd/utl/readers/log_walk.h"
 #include "server/state/command.h"
 #include "wal/kinds.h"
+#include "wal/program/records.h"
 #include "wal/recovery.h"
+#include "wal/unsynced_log.h"
 
 namespace strata::utl {
 namespace {
@@ -33,9 +35,9 @@ void NoteEntry(raft::Entry entry, LogReport* report) {
 }
 
 // One pass over the bytes: counts, snapshots, and damage wherever it is.
-Status LookAtBytes(const Context& context, const std::string& directory,
+Status LookAtBytes(const Context& context, const wal::LogFiles& files,
                    LogReport* report) {
-  return WalkLog(context, directory, [&](const LogPiece& piece) {
+  return WalkLog(context, files, [&](const LogPiece& piece) {
     if (piece.offset == 0) ++report->segments;
     if (piece.kind == Kind::kDamaged) report->faults.push_back(piece.fault);
     if (piece.kind != Kind::kRecord) return true;
@@ -88,39 +90,58 @@ StatusOr<WalSnapshot> OldestStart(const std::string& directory,
                        " offset 0: no record of a snapshot to start from");
 }
 
+// Reads the log as the open of a store, a group or a program does.
+StatusOr<wal::LogImage> ReadAsOpenDoes(const wal::LogFiles& files,
+                                       LogIndex applied,
+                                       const LogReport& report) {
+  if (report.metadata == wal::kProgramLog) {
+    ASSIGN_OR_RETURN(wal::ProgramImage image, wal::ReadProgramLog(files));
+    return std::move(image.log);
+  }
+  auto run = wal::NewestRun(files.names);
+  ASSIGN_OR_RETURN(const WalSnapshot start,
+                   OldestStart(files.directory, run.front(), report));
+  return wal::ReadLog(files.With(std::move(run)), start, applied,
+                      WalOptions{}.max_batch_bytes);
+}
+
+Status LookAtLog(const Context& context, const wal::LogFiles& files,
+                 LogIndex applied, LogReport* report) {
+  RETURN_IF_ERROR(LookAtBytes(context, files, report));
+  // The damage may hide the record that OldestStart looks for.
+  if (!report->whole()) return Status::Ok();
+  ASSIGN_OR_RETURN(wal::LogImage image,
+                   ReadAsOpenDoes(files, applied, *report));
+  report->hard_state = image.content.hard_state;
+  report->last_index = image.end.last_index;
+  report->entries = std::move(image.content.entries);
+  report->torn = image.content.cut_tail.value_or("");
+  if (wal::IsStoreLog(report->metadata)) {
+    LookAtRequests(files.directory, report);
+  }
+  return Status::Ok();
+}
+
 }  // namespace
 
 StatusOr<LogReport> CheckLog(const Context& context,
                              const std::string& directory, LogIndex applied) {
+  ASSIGN_OR_RETURN(const wal::LockedLog log, LockToRead(context, directory));
   LogReport report;
-  const Status walked = LookAtBytes(context, directory, &report);
-  if (IsDamage(walked)) {
-    report.faults.push_back(walked);
+  const Status looked = LookAtLog(context, log.files, applied, &report);
+  if (IsDamage(looked)) {
+    report.faults.push_back(looked);
   } else {
-    RETURN_IF_ERROR(walked);
+    RETURN_IF_ERROR(looked);
   }
-  // The damage may hide the record that OldestStart looks for.
-  if (!report.whole()) return report;
-  ASSIGN_OR_RETURN(const auto names, wal::ListSegments(context.env, directory));
-  const auto run = wal::NewestRun(names);
-  const auto start = OldestStart(directory, run.front(), report);
-  if (!start.ok()) {
-    report.faults.push_back(start.status());
-    return report;
+  if (report.whole() || applied == LogIndex()) return report;
+  // An open needs only the entries after the database's from a log that was
+  // deferring its syncs, and a power loss may have taken any others.
+  const auto unsynced = wal::ReadUnsyncedLog(context.env, directory, applied);
+  if (unsynced.ok() && unsynced->has_value()) {
+    report.torn = report.faults.front().message() + "; it was never synced";
+    report.faults.clear();
   }
-  ASSIGN_OR_RETURN(auto segments, OpenLog(context.env, directory, run));
-  auto image = wal::ReadLog(std::move(segments), *start, applied,
-                            WalOptions{}.max_batch_bytes);
-  if (!image.ok()) {
-    if (!IsDamage(image.status())) return image.status();
-    report.faults.push_back(image.status());
-    return report;
-  }
-  report.hard_state = image->content.hard_state;
-  report.last_index = image->last_index;
-  report.entries = std::move(image->content.entries);
-  report.torn = image->content.cut_tail.value_or("");
-  if (wal::IsStoreLog(report.metadata)) LookAtRequests(directory, &report);
   return report;
 }
 

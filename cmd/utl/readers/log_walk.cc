@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "cmd/utl/common/progress.h"
-#include "wal/wal.h"
+#include "wal/reader.h"
 
 namespace strata::utl {
 namespace {
@@ -14,108 +15,84 @@ using wal::SegmentName;
 // Walks a run of consecutive segments.
 class RunWalk {
  public:
-  RunWalk(const std::string& directory, std::vector<SegmentName> names,
-          std::vector<uint64_t> sizes, bool last_run,
+  RunWalk(wal::LogFiles run, bool last_run,
           std::function<bool(const LogPiece&)> visit)
-      : directory_(directory),
-        names_(std::move(names)),
-        sizes_(std::move(sizes)),
+      : names_(run.names),
         last_run_(last_run),
-        visit_(std::move(visit)) {}
+        visit_(std::move(visit)),
+        reader_(std::move(run)) {}
 
   // Returns at the first damage, with the number of segments that are done.
-  StatusOr<size_t> Walk(std::vector<wal::Segment> segments, Progress* progress);
+  StatusOr<size_t> Walk(Progress* progress);
 
  private:
-  bool ShowRecord(const wal::WalReader& reader);
-  bool ShowZeros();
-  void ShowEnd(const wal::WalReader& reader);
-  const SegmentName& name() const { return names_[current_]; }
+  bool Show(LogPiece::Kind kind, uint64_t end, const Status& fault = {});
+  bool ShowZeros() {
+    return end_ >= size_ || Show(LogPiece::Kind::kZeros, size_);
+  }
+  bool Enter(Progress* progress);
+  Status ShowEnd();
 
-  const std::string& directory_;
   const std::vector<SegmentName> names_;
-  const std::vector<uint64_t> sizes_;
   const bool last_run_;
   const std::function<bool(const LogPiece&)> visit_;
+  wal::WalReader reader_;
   size_t current_ = 0;
-  uint64_t end_ = 0;  // bytes of the current segment visited so far
+  uint64_t size_ = 0;  // of the current segment
+  uint64_t end_ = 0;   // its bytes visited so far
 };
 
-bool RunWalk::ShowZeros() {
-  if (end_ >= sizes_[current_]) return true;
-  return visit_({.kind = LogPiece::Kind::kZeros,
-                 .segment = name(),
-                 .offset = end_,
-                 .bytes = sizes_[current_] - end_});
+// Visits the bytes from end_ to `end`.
+bool RunWalk::Show(LogPiece::Kind kind, uint64_t end, const Status& fault) {
+  const uint64_t begin = std::exchange(end_, end);
+  return visit_(
+      {.kind = kind,
+       .segment = names_[current_],
+       .offset = begin,
+       .bytes = end - begin,
+       .record = kind == LogPiece::Kind::kRecord ? &reader_.record() : nullptr,
+       .fault = fault});
 }
 
-bool RunWalk::ShowRecord(const wal::WalReader& reader) {
-  const wal::Frame frame = wal::ParseFrame(reader.segment(), reader.offset());
-  if (!visit_({.segment = name(),
-               .offset = reader.offset(),
-               .bytes = frame.bytes,
-               .record = &reader.record()})) {
-    return false;
+// Advances to the reader's segment.
+bool RunWalk::Enter(Progress* progress) {
+  if (reader_.segment() != names_[current_]) {
+    if (!ShowZeros()) return false;
+    progress->Add(1);
+    ++current_;
+    end_ = 0;
   }
-  end_ = reader.offset() + frame.bytes;
+  size_ = reader_.segment_bytes();
   return true;
 }
 
 // Visits the bytes where reading stopped: zeros, a torn write or damage.
-void RunWalk::ShowEnd(const wal::WalReader& reader) {
-  wal::Tail tail;
-  const bool last = last_run_ && reader.in_last_segment();
-  if (last && reader.offset() > 0) {
-    tail = wal::ExamineTail(reader.segment(), reader.offset(),
-                            WalOptions{}.max_batch_bytes);
+Status RunWalk::ShowEnd() {
+  StatusOr<uint64_t> torn_end = 0;
+  if (last_run_) {
+    torn_end = reader_.JudgeEnd();
+  } else if (!reader_.status().ok()) {
+    torn_end = reader_.status();
   }
-  if (last && tail.kind == wal::Tail::Kind::kTorn) {
-    if (!visit_({.kind = LogPiece::Kind::kTorn,
-                 .segment = name(),
-                 .offset = end_,
-                 .bytes = tail.end - end_})) {
-      return;
-    }
-    end_ = tail.end;
+  if (IsDamage(torn_end.status())) {
+    Show(LogPiece::Kind::kDamaged, size_, torn_end.status());
+  } else if (!torn_end.ok()) {
+    return torn_end.status();
+  } else if (*torn_end == 0 || Show(LogPiece::Kind::kTorn, *torn_end)) {
     ShowZeros();
-    return;
   }
-  Status fault = reader.status();
-  if (fault.ok() && tail.kind == wal::Tail::Kind::kDamaged) {
-    fault = DataLossError(reader.path() + " offset " + std::to_string(end_) +
-                          ": unexpected data after the last record");
-  }
-  if (fault.ok()) {
-    ShowZeros();
-    return;
-  }
-  visit_({.kind = LogPiece::Kind::kDamaged,
-          .segment = name(),
-          .offset = end_,
-          .bytes = sizes_[current_] - end_,
-          .fault = fault});
+  return Status::Ok();
 }
 
-StatusOr<size_t> RunWalk::Walk(std::vector<wal::Segment> segments,
-                               Progress* progress) {
-  wal::WalReader reader(std::move(segments));
-  const auto enter = [&] {  // advances to the reader's segment
-    while (reader.path() != JoinPath(directory_, name().ToString())) {
-      if (!ShowZeros()) return false;
-      progress->Add(1);
-      ++current_;
-      end_ = 0;
+StatusOr<size_t> RunWalk::Walk(Progress* progress) {
+  while (reader_.Next()) {
+    if (!Enter(progress) ||
+        !Show(LogPiece::Kind::kRecord, end_ + reader_.record_bytes())) {
+      return names_.size();
     }
-    return true;
-  };
-  while (reader.Next()) {
-    if (!enter() || !ShowRecord(reader)) return names_.size();
   }
-  if (!enter()) return names_.size();
-  if (!reader.status().ok() && !IsDamage(reader.status())) {
-    return reader.status();
-  }
-  ShowEnd(reader);
+  if (!Enter(progress)) return names_.size();
+  RETURN_IF_ERROR(ShowEnd());
   progress->Add(1);
   return current_ + 1;
 }
@@ -132,22 +109,18 @@ size_t RunEnd(const std::vector<SegmentName>& names, size_t first) {
 
 }  // namespace
 
-StatusOr<std::vector<wal::Segment>> OpenLog(
-    Env* env, const std::string& directory,
-    const std::vector<SegmentName>& names) {
-  ASSIGN_OR_RETURN(auto segments, wal::OpenSegments(env, directory, names,
-                                                    OpenMode::kReadOnly));
-  for (const wal::Segment& segment : segments) {
-    RETURN_IF_ERROR(segment.file->Lock());
-  }
-  return segments;
+StatusOr<wal::LockedLog> LockToRead(const Context& context,
+                                    const std::string& directory) {
+  ASSIGN_OR_RETURN(wal::LockedLog log,
+                   wal::LockLog(context.env, directory, OpenMode::kReadOnly));
+  if (!log.files.names.empty()) return log;
+  RETURN_IF_ERROR(log.files.CheckLastSegment());
+  return NotFoundError(directory + ": no log segment");
 }
 
-Status WalkLog(const Context& context, const std::string& directory,
+Status WalkLog(const Context& context, const wal::LogFiles& files,
                const std::function<bool(const LogPiece&)>& visit) {
-  ASSIGN_OR_RETURN(const std::vector<SegmentName> names,
-                   wal::ListSegments(context.env, directory));
-  if (names.empty()) return NotFoundError(directory + ": no log segment");
+  const std::vector<SegmentName>& names = files.names;
   Progress progress(context, "reading", "segments", names.size());
   Status missing;
   bool go_on = true;
@@ -157,20 +130,12 @@ Status WalkLog(const Context& context, const std::string& directory,
   };
   for (size_t first = 0; first < names.size() && go_on;) {
     const size_t end = RunEnd(names, first);
-    const std::vector<SegmentName> run(names.begin() + first,
-                                       names.begin() + end);
-    ASSIGN_OR_RETURN(auto segments, OpenLog(context.env, directory, run));
-    std::vector<uint64_t> sizes;
-    for (const wal::Segment& segment : segments) {
-      ASSIGN_OR_RETURN(const uint64_t size, segment.file->Size());
-      sizes.push_back(size);
-    }
-    RunWalk walk(directory, run, std::move(sizes), end == names.size(), show);
-    ASSIGN_OR_RETURN(const size_t done,
-                     walk.Walk(std::move(segments), &progress));
+    RunWalk walk(files.With({names.begin() + first, names.begin() + end}),
+                 end == names.size(), show);
+    ASSIGN_OR_RETURN(const size_t done, walk.Walk(&progress));
     first += done;
     if (first == end && end < names.size() && missing.ok()) {
-      missing = DataLossError(JoinPath(directory, names[end].ToString()) +
+      missing = DataLossError(files.PathOf(names[end]) +
                               ": the preceding segment is missing");
     }
   }

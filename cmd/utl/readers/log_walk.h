@@ -3,11 +3,9 @@
 
 #include <functional>
 #include <string>
-#include <vector>
 
 #include "cmd/utl/common/context.h"
-#include "wal/reader.h"
-#include "wal/tail.h"
+#include "wal/log_files.h"
 
 namespace strata::utl {
 
@@ -27,17 +25,16 @@ struct LogPiece {
   Status fault = {};
 };
 
-// Walks all segments of a log that is not in use, in order. After damage,
-// resumes at the next segment. `visit` gets every byte in order, and returns
-// false to stop. Not OK if the log is unreadable, in use, or lacks a segment
-// (reported after all other segments have been visited).
-Status WalkLog(const Context& context, const std::string& directory,
-               const std::function<bool(const LogPiece&)>& visit);
+// Takes the log's lock. Not OK if the log has no segment, or is in use.
+StatusOr<wal::LockedLog> LockToRead(const Context& context,
+                                    const std::string& directory);
 
-// Opens and locks the segments. Unavailable, naming the holder, if in use.
-StatusOr<std::vector<wal::Segment>> OpenLog(
-    Env* env, const std::string& directory,
-    const std::vector<wal::SegmentName>& names);
+// Walks all segments of a locked log, in order. After damage, resumes at the
+// next segment. `visit` gets every byte in order, and returns false to stop.
+// Not OK if the log is unreadable or lacks a segment (reported after all other
+// segments have been visited).
+Status WalkLog(const Context& context, const wal::LogFiles& files,
+               const std::function<bool(const LogPiece&)>& visit);
 
 }  // namespace strata::utl
 

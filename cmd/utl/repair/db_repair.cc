@@ -14,7 +14,6 @@ namespace strata::utl {
 namespace {
 
 // The store was written, but something is lost or uncertain.
-constexpr int kExitIncompleteRepair = 7;
 // Of each list, unless the output is JSON.
 constexpr size_t kRepairLinesShown = 20;
 

@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "server/directory/data_dir.h"
+#include "wal/log_files.h"
+#include "wal/synced_file.h"
 
 namespace strata::utl {
 namespace {
@@ -45,6 +47,11 @@ class UnchangedEnv : public Env {
   StatusOr<std::unique_ptr<File>> Open(const std::string& path,
                                        OpenMode mode) override {
     if (mode == OpenMode::kCreate || mode == OpenMode::kCreateNew) {
+      // The log opens without its auxiliary files, as it does on a full disk.
+      if (path.ends_with(wal::kSyncedFile) ||
+          path.ends_with(wal::kTornExtension)) {
+        return ResourceExhaustedError(path + ": not created in a trial start");
+      }
       return UnimplementedError(path + ": a trial start creates no file");
     }
     ASSIGN_OR_RETURN(auto file, env_->Open(OnDisk(path), OpenMode::kReadOnly));

@@ -140,12 +140,13 @@ TEST(ProgramLogTest, AMissingSegmentIsALossAndNoNewLog) {
   FakeEnv env;
   auto log = OpenOn(&env).value();
   for (int i = 0; i < 3; ++i) {
-    ASSERT_TRUE(log->Append(std::string(70'000, 'a')).ok());
+    ASSERT_TRUE(log->Append(std::string(40'000, 'a')).ok());
     ASSERT_EQ(log->Sync(), Status::Ok());
   }
   log = nullptr;
   const std::vector<std::string> names = env.List("/log/wal").value();
   for (const std::string& name : names) {
+    if (!name.ends_with(".wal")) continue;
     ASSERT_EQ(env.Remove("/log/wal/" + name), Status::Ok());
     EXPECT_EQ(OpenOn(&env).status().code(), Code::kDataLoss) << name;
   }

@@ -1,0 +1,59 @@
+#ifndef STRATA_WAL_PROGRAM_PLACE_INDEX_H_
+#define STRATA_WAL_PROGRAM_PLACE_INDEX_H_
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+
+#include "wal/format.h"
+
+namespace strata::wal {
+
+// Places inside the segments at which a reader can begin. It has less than a
+// megabyte of them, so they are further apart in a very long log.
+class PlaceIndex {
+ public:
+  // Takes the places after the records, in order, and keeps some.
+  void Add(const LogPlace& place) {
+    const bool follows =
+        !places_.empty() && places_.back().segment == place.segment;
+    if (place.offset < (follows ? places_.back().offset : 0) + stride_) return;
+    places_.push_back(place);
+    if (places_.size() < kMaxPlaces) return;
+    for (size_t i = 0; i < kMaxPlaces / 2; ++i) places_[i] = places_[2 * i + 1];
+    places_.resize(kMaxPlaces / 2);
+    stride_ *= 2;
+  }
+
+  // The last known place of `segment` that precedes the entry `index`.
+  std::optional<LogPlace> Before(const SegmentName& segment,
+                                 LogIndex index) const {
+    auto at =
+        std::ranges::lower_bound(places_, index, {}, &LogPlace::last_index);
+    if (at == places_.begin() || (--at)->segment != segment) return {};
+    return *at;
+  }
+
+  // Forgets the places that no reader of the entries from `index` on needs.
+  void DropBefore(LogIndex index) {
+    while (places_.size() > 1 && places_[1].last_index < index) {
+      places_.pop_front();
+    }
+    if (places_.size() < kMaxPlaces / 4) {
+      stride_ = std::max(stride_ / 2, kLeastStrideBytes);
+    }
+  }
+
+ private:
+  static constexpr size_t kMaxPlaces = 16 << 10;
+  static constexpr uint64_t kLeastStrideBytes = 64 << 10;
+
+  std::deque<LogPlace> places_;
+  uint64_t stride_ = kLeastStrideBytes;
+};
+
+}  // namespace strata::wal
+
+#endif  // STRATA_WAL_PROGRAM_PLACE_INDEX_H_

@@ -1,0 +1,61 @@
+#ifndef STRATA_WAL_PROGRAM_RECORDS_H_
+#define STRATA_WAL_PROGRAM_RECORDS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "raft/entry_view.h"
+#include "wal/log_files.h"
+#include "wal/program/place_index.h"
+#include "wal/recovery.h"
+#include "wal/wal.h"
+
+// The meaning of the records in a program's own log (strata/wal.h). Each of the
+// program's records is a Raft entry of one term, whose index is its position.
+// The commit index is the last position that was dropped.
+namespace strata::wal {
+
+inline constexpr Term kOnlyTerm(1);
+// The segments have a folder of their own, because one rename creates a log.
+// The program's directory may be a mount point or a link, which cannot be
+// renamed.
+inline constexpr char kLogFolder[] = "wal";
+
+// Decodes an entry record. Nothing if a program's log cannot have it.
+inline std::optional<raft::EntryView> ViewProgramEntry(std::string_view data) {
+  std::optional<raft::EntryView> entry = raft::ViewEntry(data);
+  if (entry &&
+      (entry->term != kOnlyTerm || entry->type != raft::EntryType::kNormal)) {
+    entry.reset();
+  }
+  return entry;
+}
+
+// Decodes a state record, and returns the first position that it has not
+// dropped.
+StatusOr<uint64_t> FirstPositionOf(std::string_view state);
+
+// Appends the records that drop the positions before `first`.
+void AppendDrop(Wal* wal, uint64_t first);
+
+// Creates the directory for a new log, or checks that it is empty. It may
+// contain lost+found, and the temporary files of an interrupted creation.
+Status MakeEmptyDirectory(Env* env, const std::string& path);
+
+// A program's log that was read to its end.
+struct ProgramImage {
+  LogImage log;  // without entries
+  uint64_t first = 1;
+  PlaceIndex places;
+};
+
+// Verifies all records in one pass, and keeps none. Modifies nothing.
+// FailedPrecondition for another kind of log.
+StatusOr<ProgramImage> ReadProgramLog(const LogFiles& files);
+
+}  // namespace strata::wal
+
+#endif  // STRATA_WAL_PROGRAM_RECORDS_H_
