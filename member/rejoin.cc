@@ -20,7 +20,7 @@ namespace {
 // For a member without the option: names it in the hint of an error that it
 // would heal.
 Status SuggestRejoin(const Status& failure) {
-  if (!IsDamage(failure)) return failure;
+  if (!IsDamage(failure) || !server::rejoin::MayHeal(failure)) return failure;
   const std::string& hint = failure.hint();
   return failure.WithHint(
       hint + (hint.empty() ? "" : "; ") +
@@ -166,7 +166,7 @@ Status RejoiningServer::UndoStart(const Status& failure) const {
 void RejoiningServer::OnFatal(const Status& failure) {
   MutexLock lock(&mutex_);
   if (!failure_.ok()) return;
-  if (!server::rejoin::MayHeal(failure)) {
+  if (!server::rejoin::MayHeal(failure) && !IsMistakenStart(failure)) {
     lock.Unlock();
     return hooks_.on_fatal(failure);
   }

@@ -22,18 +22,27 @@ Status Raft::HearLeader(Message message) {
     return HandleAppend(std::move(message));
   }
   if (message.type == MessageType::kHeartbeat) return HandleHeartbeat(message);
-  HandleSnapshot(std::move(message));
-  return Status::Ok();
+  return HandleSnapshot(std::move(message));
+}
+
+// Every leader has all committed entries (paper 5.4.3), unless a member has
+// lost part of its log. If the leader has this entry, it has all earlier ones.
+Status Raft::CheckLeaderEntry(LogIndex index, Term term) const {
+  if (index > log_.committed() || !log_.ContradictsCommitted(index, term)) {
+    return Status::Ok();
+  }
+  return LeaderLacksEntryError(index);
 }
 
 Status Raft::HandleAppend(Message message) {
-  if (message.index <= log_.committed() &&
-      log_.TermAt(message.index).value_or(message.log_term) !=
-          message.log_term) {
-    return DataLossError("raft: the leader's entry " +
-                         std::to_string(message.index.value()) +
-                         " conflicts with a committed local entry")
-        .WithReason(Reason::kLogContradicted);
+  // Check the last entry that the message names and that is committed here.
+  const LogIndex last = message.index + message.entries.size();
+  if (const LogIndex index = std::min(last, log_.committed());
+      index > message.index) {
+    const Entry& entry = message.entries[index - message.index - 1];
+    RETURN_IF_ERROR(CheckLeaderEntry(entry.index, entry.term));
+  } else {
+    RETURN_IF_ERROR(CheckLeaderEntry(message.index, message.log_term));
   }
   if (message.index < log_.committed()) {
     SendAccepted(log_.committed());
@@ -43,7 +52,6 @@ Status Raft::HandleAppend(Message message) {
     SendRefusal(message);
     return Status::Ok();
   }
-  const LogIndex last = message.index + message.entries.size();
   // The leader needs no response to a new commit index. If it lacks the last
   // response, it retries after a heartbeat, with the same commit index.
   const bool only_commit = message.entries.empty() &&
@@ -96,12 +104,15 @@ Status Raft::HandleHeartbeat(const Message& message) {
   return Status::Ok();
 }
 
-void Raft::HandleSnapshot(Message message) {
+Status Raft::HandleSnapshot(Message message) {
+  const SnapshotMetadata& metadata = message.snapshot->metadata;
+  RETURN_IF_ERROR(CheckLeaderEntry(metadata.index, metadata.term));
   if (Restore(&*message.snapshot)) {
     SendAccepted(log_.last_index());
   } else {
     SendAccepted(log_.committed());
   }
+  return Status::Ok();
 }
 
 // Returns false if the snapshot is not installed, usually because the log

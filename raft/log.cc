@@ -1,11 +1,34 @@
 #include "raft/log.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include "base/check.h"
 
 namespace strata::raft {
+namespace {
+
+constexpr std::string_view kKeepDirectory =
+    "keep this member's directory, because it may hold the only copy of "
+    "acknowledged writes; stop the clients, copy the directories of all "
+    "members, and find out which of the others has lost data";
+
+}  // namespace
+
+Status LeaderLacksEntryError(LogIndex index) {
+  return DataLossError(
+             "raft: the leader lacks entries that this member knows to be "
+             "committed: their logs differ at entry " +
+             std::to_string(index.value()))
+      .WithReason(Reason::kLogContradicted)
+      .WithHint(std::string(kKeepDirectory));
+}
+
+bool IsLeaderLacksEntry(const Status& status) {
+  return status.reason() == Reason::kLogContradicted &&
+         status.hint() == kKeepDirectory;
+}
 
 const Entry& EntryQueue::at(LogIndex index) const {
   CHECK(index >= first_ && index < end()) << index << " of " << first_;
@@ -84,6 +107,12 @@ bool Log::IsUpToDate(LogIndex last, Term last_term) const {
   return last_term > ours || (last_term == ours && last >= last_index());
 }
 
+bool Log::ContradictsCommitted(LogIndex index, Term term) const {
+  if (const std::optional<Term> ours = TermAt(index)) return term != *ours;
+  // The entry was compacted, but terms never fall along a log.
+  return term > TermAt(committed_).value_or(term);
+}
+
 LogIndex Log::GreatestAtMost(LogIndex index, Term term) const {
   index = std::min(index, last_index());
   while (index > LogIndex(0)) {
@@ -102,12 +131,7 @@ Status Log::Merge(std::vector<Entry> entries) {
   }
   if (known == entries.size()) return Status::Ok();
   const LogIndex conflict = entries[known].index;
-  if (conflict <= committed_) {
-    return DataLossError("raft: the leader's entry " +
-                         std::to_string(conflict.value()) +
-                         " conflicts with a committed local entry")
-        .WithReason(Reason::kLogContradicted);
-  }
+  if (conflict <= committed_) return LeaderLacksEntryError(conflict);
   if (conflict <= last_index()) CutFrom(conflict);
   for (; known < entries.size(); ++known) Append(std::move(entries[known]));
   return Status::Ok();

@@ -15,6 +15,13 @@
 // (paper 5.3, thesis 3.5). Used by one thread.
 namespace strata::raft {
 
+// The error of a follower whose leader lacks the committed entry at `index`. It
+// is DataLoss with Reason::kLogContradicted, and its hint advises the user.
+Status LeaderLacksEntryError(LogIndex index);
+// Tells that error from the other one with its reason, in which the follower
+// lacks entries. This follower is intact, so it must not be replaced.
+bool IsLeaderLacksEntry(const Status& status);
+
 // Consecutive entries, which can be removed from either end.
 class EntryQueue {
  public:
@@ -73,6 +80,9 @@ class Log {
   }
   // Whether a log with this last entry is at least as up-to-date (paper 5.4.1).
   bool IsUpToDate(LogIndex last, Term last_term) const;
+  // Whether a log with an entry of `term` at `index` must lack one of the
+  // committed entries. REQUIRES: index <= committed()
+  bool ContradictsCommitted(LogIndex index, Term term) const;
   // Returns the greatest index up to `index` whose term is at most `term`. A
   // log that has `term` at `index` cannot match this one above the result.
   LogIndex GreatestAtMost(LogIndex index, Term term) const;

@@ -71,7 +71,8 @@ class Raft {
   // A tick of the shell's clock has passed.
   void Tick();
   // Handles a message. Returns InvalidArgument if it is malformed, and DataLoss
-  // if it contradicts a committed entry; the log is then unchanged.
+  // if it contradicts a committed entry; the log is then unchanged, and the
+  // member must stop.
   Status Step(Message message);
 
   // Proposes an entry; a follower forwards it to the leader (thesis 6.2). OK
@@ -172,9 +173,10 @@ class Raft {
 
   // follower.cc
   Status HearLeader(Message message);
+  Status CheckLeaderEntry(LogIndex index, Term term) const;
   Status HandleAppend(Message message);
   Status HandleHeartbeat(const Message& message);
-  void HandleSnapshot(Message message);
+  Status HandleSnapshot(Message message);
   bool Restore(Snapshot* snapshot);
   void SendRefusal(const Message& message);
   void SendAccepted(LogIndex index);

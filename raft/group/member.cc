@@ -243,8 +243,9 @@ Status GroupMember::error() const {
 
 // Any thread.
 void GroupMember::Fail(const Status& status) {
-  SetError(status.reason() == Reason::kLogContradicted ? AdviseToReplace(status)
-                                                       : status);
+  const bool has_lost_entries = status.reason() == Reason::kLogContradicted &&
+                                !IsLeaderLacksEntry(status);
+  SetError(has_lost_entries ? AdviseToReplace(status) : status);
   applier_.Halt();
   if (has_failed_.exchange(true)) return;
   options_.logger->Error("the member of a Raft group has stopped",

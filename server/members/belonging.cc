@@ -19,6 +19,9 @@ constexpr Duration kCopyPatience = std::chrono::seconds(10);
 constexpr int kLeaderlessTimeouts = 5;
 constexpr Duration kReportLogInterval = std::chrono::seconds(30);
 
+constexpr char kOnlyCopyWarning[] =
+    ". Keep this member's data directory, because it may hold the only copy of "
+    "acknowledged writes";
 constexpr char kReplaceAdvice[] =
     ". Its data is unchanged. If the peers have the right data, move this "
     "member's data directory away and "
@@ -114,7 +117,8 @@ Status PeerGate::CheckBelonging() const {
   // While the other voters could form a quorum, the peer may be the stray one.
   if (working_cluster.empty() || 2 * foreign_voters < voters.size())
     return Status::Ok();
-  return ForeignHistoryError(working_cluster + kReplaceAdvice);
+  return ForeignHistoryError(working_cluster + kOnlyCopyWarning +
+                             kReplaceAdvice);
 }
 
 std::string PeerGate::DescribeTwoClusters() const {

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/shortage.h"
+#include "raft/log.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/first_log.h"
 #include "server/directory/member_level.h"
@@ -343,6 +344,8 @@ void Rejoin::Dialed(const Urls& urls) {
 }
 
 bool MayHeal(const Status& failure) {
+  // Such a member may hold the only copy of acknowledged writes.
+  if (raft::IsLeaderLacksEntry(failure)) return false;
   return IsDamage(failure) || IsMemberRemoved(failure);
 }
 
