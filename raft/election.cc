@@ -9,6 +9,10 @@
 namespace strata::raft {
 
 void Raft::TickElection() {
+  if (doubt_) {
+    doubt_->Tick();
+    if (doubt_->expired()) doubt_.reset();
+  }
   ++election_elapsed_;
   const uint32_t timeout = election_timeout_ + options_.campaign_delay_ticks;
   if (election_elapsed_ < timeout || !Promotable()) return;
@@ -32,7 +36,9 @@ void Raft::Campaign() { StartElection(/*transfer=*/false); }
 void Raft::StartElection(bool transfer) {
   if (is_leader() || !Promotable()) return;
   if (HasUnappliedChange()) return;
-  if (options_.pre_vote && !transfer) {
+  // A member in doubt may be unable to vote for itself. Its pre-vote requests
+  // still show the others where its log ends.
+  if ((options_.pre_vote && !transfer) || doubt_) {
     BecomePreCandidate();
   } else {
     BecomeCandidate(transfer);
@@ -98,12 +104,19 @@ void Raft::AskForVotes(MessageType type, Term term, bool transfer) {
   }
 }
 
+bool Raft::MayVoteFor(LogIndex last, Term last_term) {
+  if (!log_.IsUpToDate(last, last_term)) return false;
+  return !doubt_ || doubt_->AllowsVote(last, last_term, configuration_.voters);
+}
+
 void Raft::HandleVoteRequest(const Message& message) {
   const bool pre = message.type == MessageType::kPreVote;
   const bool free = vote_ == message.from ||
                     (vote_ == MemberId() && leader() == MemberId()) ||
                     (pre && message.term > term_);
-  const bool grant = free && log_.IsUpToDate(message.index, message.log_term);
+  const bool grant = free && MayVoteFor(message.index, message.log_term);
+  // A rejection carries this member's term, and 0 is not a valid one.
+  if (!grant && term_ == Term()) return;
   // A learner responds too: it may have been promoted without knowing it yet.
   Message answer{
       .type = pre ? MessageType::kPreVoteResponse : MessageType::kVoteResponse,
@@ -165,11 +178,14 @@ void Raft::CountVote(MemberId from, bool granted) {
 // A rejection may have revealed a committed configuration change.
 void Raft::WinPreVote() {
   if (HasUnappliedChange()) return BecomeFollower(term_, MemberId());
+  // A candidate votes for itself.
+  if (!MayVoteFor(log_.last_index(), log_.LastTerm())) return;
   BecomeCandidate(/*transfer=*/false);
 }
 
 void Raft::BecomeLeader() {
   ResetElection(term_);
+  doubt_.reset();  // no voter has a more up-to-date log
   role_ = Leader{.pending_conf_index = log_.last_index()};
   local_reads_.RetryAll();
   UpdatePeers(leading());

@@ -18,11 +18,25 @@ Status Raft::HearLeader(Message message) {
     BecomeFollower(term_, message.from);
   }
   election_elapsed_ = 0;
+  const LogIndex commit = message.commit;
   if (message.type == MessageType::kAppend) {
-    return HandleAppend(std::move(message));
+    RETURN_IF_ERROR(HandleAppend(std::move(message)));
+  } else if (message.type == MessageType::kHeartbeat) {
+    RETURN_IF_ERROR(HandleHeartbeat(message));
+  } else {
+    RETURN_IF_ERROR(HandleSnapshot(std::move(message)));
   }
-  if (message.type == MessageType::kHeartbeat) return HandleHeartbeat(message);
-  return HandleSnapshot(std::move(message));
+  if (doubt_) ResolveDoubt(commit);
+  return Status::Ok();
+}
+
+// A log that reaches the leader's commit index has all committed entries, but
+// only if that index is in the leader's term: a new leader's may be too low
+// (paper 8). A heartbeat's index is capped, but not below what this member has
+// acknowledged.
+void Raft::ResolveDoubt(LogIndex leader_commit) {
+  doubt_->HearLeader();
+  if (log_.Matches(leader_commit, term_)) doubt_.reset();
 }
 
 // Every leader has all committed entries (paper 5.4.3), unless a member has

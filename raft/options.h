@@ -66,6 +66,9 @@ struct RaftStart {
   LogIndex applied = {};
   // The configuration at that index.
   ConfState conf_state = {};
+  // A torn end was cut off the log, so it may lack acknowledged entries. The
+  // member then restricts its votes: see doubt.h.
+  bool had_torn_end = false;
 };
 
 enum class RoleName { kFollower, kPreCandidate, kCandidate, kLeader };
@@ -107,6 +110,8 @@ struct Output {
   std::vector<SafeRead> reads = {};
   std::vector<ReadId> lost_reads = {};
   std::optional<SoftState> soft_state = {};  // if it has changed
+  // To log: the member has begun to withhold its vote, because of had_torn_end.
+  bool withholds_vote = false;
 
   bool empty() const;
   // Keeps the memory of the vectors.

@@ -11,7 +11,7 @@ namespace strata::raft {
 bool Output::empty() const {
   return sequence == OutputSequence() && messages.empty() &&
          committed.empty() && reads.empty() && lost_reads.empty() &&
-         !soft_state.has_value();
+         !soft_state.has_value() && !withholds_vote;
 }
 
 void Output::Clear() {
@@ -26,6 +26,7 @@ void Output::Clear() {
   reads.clear();
   lost_reads.clear();
   soft_state.reset();
+  withholds_vote = false;
 }
 
 Status Raft::ReadIndex(ReadId id) {
@@ -77,6 +78,7 @@ void Raft::TakeOutput(Output* output) {
       options_.max_applying_bytes, &output->committed);
   const SoftState soft{.role = role_name(), .leader = leader(), .term = term_};
   if (soft != given_soft_state_) output->soft_state = given_soft_state_ = soft;
+  output->withholds_vote = doubt_ && doubt_->TakeNotice();
 }
 
 void Raft::TakeDurable(Output* output) {

@@ -56,6 +56,9 @@ Raft::Raft(const RaftOptions& options, const RaftStart& start,
   CHECK_GT(options_.heartbeat_ticks, 0U);
   CHECK_LT(options_.heartbeat_ticks, options_.election_ticks);
   ResetElection(term_);
+  if (start.had_torn_end) {
+    doubt_.emplace(options_.id, term_, options_.election_ticks);
+  }
 }
 
 MemberId Raft::leader() const {
@@ -131,6 +134,9 @@ Status Raft::CheckMessage(const Message& message) const {
 Status Raft::Step(Message message) {
   RETURN_IF_ERROR(CheckMessage(message));
   if (message.term == Term()) return StepWithoutTerm(std::move(message));
+  if (doubt_ && IsVote(message.type)) {
+    doubt_->HearCandidate(message, configuration_.voters);
+  }
   if (message.term < term_) {
     StepLowerTerm(message);
     return Status::Ok();
@@ -225,7 +231,8 @@ Status Raft::StepRole(Message message) {
       HandleTransfer(message.from);
       break;
     case MessageType::kTimeoutNow:
-      if (!is_leader()) StartElection(/*transfer=*/true);
+      // The leader may count on an acknowledgement of entries that were lost.
+      if (!is_leader() && !doubt_) StartElection(/*transfer=*/true);
       break;
     case MessageType::kReadIndexResponse:
       HandleReadIndexResponse(message);

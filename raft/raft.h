@@ -13,6 +13,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "raft/configuration.h"
+#include "raft/doubt.h"
 #include "raft/log.h"
 #include "raft/log_storage.h"
 #include "raft/message.h"
@@ -140,6 +141,8 @@ class Raft {
   bool TakesProposals() const;
   // Whether this member may become a candidate.
   bool Promotable() const;
+  // Whether the log may still lack acknowledged entries (doubt.h).
+  bool in_doubt() const { return doubt_.has_value(); }
 
  private:
   // raft.cc
@@ -166,6 +169,7 @@ class Raft {
   void BecomeLeader();
   void AskForVotes(MessageType type, Term term, bool transfer);
   void CountVote(MemberId from, bool granted);
+  bool MayVoteFor(LogIndex last, Term last_term);
   void HandleVoteRequest(const Message& message);
   void HandleVoteResponse(const Message& message);
   void LearnCommit(const Message& refusal);
@@ -173,6 +177,7 @@ class Raft {
 
   // follower.cc
   Status HearLeader(Message message);
+  void ResolveDoubt(LogIndex leader_commit);
   Status CheckLeaderEntry(LogIndex index, Term term) const;
   Status HandleAppend(Message message);
   Status HandleHeartbeat(const Message& message);
@@ -240,6 +245,7 @@ class Raft {
   // check.
   uint32_t election_elapsed_ = 0;
   uint32_t election_timeout_ = 0;
+  std::optional<Doubt> doubt_;
   LocalReads local_reads_;
 
   // The contents of the next output.

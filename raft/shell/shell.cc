@@ -220,6 +220,13 @@ void Shell::HandleOutput(Output* output) {
     PrepareHeartbeats();
     events_.leader_changed(*output->soft_state);
   }
+  if (output->withholds_vote) {
+    world_.logger->Warn(
+        "withholding this member's vote, because the torn end of its log may "
+        "have held acknowledged entries; start all other members to end the "
+        "wait",
+        {{"max-election-timeouts", Doubt::kElectionTimeouts}});
+  }
   const bool answers_first = AnswersFirst(*output);
   if (!answers_first) SendMessages(&output->messages);
   if (output->sequence != OutputSequence()) Persist(output);

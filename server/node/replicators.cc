@@ -224,7 +224,8 @@ Status Replicators::StartMember(DataDir* dir) {
   parts_.machine->ResetObserver();
   MakeRaft({.start = {.hard_state = dir->hard_state,
                       .applied = applied,
-                      .conf_state = member_->cluster.conf_state()},
+                      .conf_state = member_->cluster.conf_state(),
+                      .had_torn_end = dir->had_torn_end},
             .log_before = dir->snapshot_index,
             .log_before_term = dir->snapshot_term,
             .entries = std::move(dir->entries)},
