@@ -64,7 +64,8 @@ class Story {
         .learners = static_cast<uint64_t>(command.Number("learners")),
         .spares = static_cast<uint64_t>(command.Number("spares")),
         .auto_disk = command.Option("disk") != "manual",
-        .auto_apply = command.Option("apply") != "manual"};
+        .auto_apply = command.Option("apply") != "manual",
+        .check = command.Number("check", 1) != 0};
     RaftOptions& raft = options.raft;
     raft.pre_vote = command.Number("pre_vote", 1) != 0;
     raft.check_quorum = command.Number("check_quorum", 1) != 0;
@@ -90,6 +91,8 @@ class Story {
       const int64_t times =
           command.args.size() > 1 ? std::stoll(command.args[1]) : int64_t{1};
       for (int64_t i = 0; i < times; ++i) cluster_->Tick(Id(command));
+    } else if (name == "idle") {
+      Idle(std::stoll(command.args.back()));
     } else if (name == "campaign") {
       cluster_->Campaign(Id(command));
     } else if (name == "propose") {
@@ -113,6 +116,16 @@ class Story {
       return std::nullopt;
     }
     return "";
+  }
+
+  // Ticks all running members, and delivers their messages after each tick.
+  void Idle(int64_t ticks) {
+    for (int64_t i = 0; i < ticks; ++i) {
+      for (const Cluster::Node& node : cluster_->nodes()) {
+        if (node.raft != nullptr) cluster_->Tick(node.id);
+      }
+      cluster_->Settle();
+    }
   }
 
   std::string Propose(const Command& command) {
@@ -162,6 +175,8 @@ class Story {
       cluster_->Crash(Id(command));
     } else if (name == "restart") {
       cluster_->Restart(Id(command));
+    } else if (name == "tear") {
+      cluster_->RestartTorn(Id(command), Count(command));
     } else {
       return std::nullopt;
     }
@@ -285,7 +300,8 @@ class Story {
     text << ToString(raft.role_name()) << " term " << raft.term() << " vote "
          << raft.vote() << " leader " << raft.leader() << " last "
          << raft.log().last_index() << " commit " << raft.log().committed()
-         << " applied " << raft.log().applied() << "\n";
+         << " applied " << raft.log().applied()
+         << (raft.in_doubt() ? " in doubt" : "") << "\n";
   }
 
   std::optional<planted::Scope> mistake_;
@@ -304,15 +320,13 @@ TEST_P(RaftStoryTest, Transcript) {
             "");
 }
 
-INSTANTIATE_TEST_SUITE_P(Stories, RaftStoryTest,
-                         testing::Values("election", "vote", "replication",
-                                         "paper", "commit", "flow", "disk",
-                                         "pre_vote", "check_quorum", "transfer",
-                                         "read_index", "learner", "membership",
-                                         "joint", "snapshot", "proposal"),
-                         [](const auto& story) {
-                           return std::string(story.param);
-                         });
+INSTANTIATE_TEST_SUITE_P(
+    Stories, RaftStoryTest,
+    testing::Values("election", "vote", "replication", "paper", "commit",
+                    "flow", "disk", "pre_vote", "check_quorum", "transfer",
+                    "read_index", "learner", "membership", "joint", "snapshot",
+                    "proposal", "contradiction", "doubt"),
+    [](const auto& story) { return std::string(story.param); });
 
 // A leader may need longer to respond than the reader waits before a retry.
 TEST(LocalReadsTest, AResponseToAnyAttemptCompletesTheReadOnce) {

@@ -1,5 +1,6 @@
 #include "raft/testing/cluster_testing.h"
 
+#include <algorithm>
 #include <functional>
 #include <sstream>
 
@@ -37,7 +38,7 @@ Cluster::Cluster(const ClusterOptions& options) : options_(options) {
   }
 }
 
-void Cluster::Start(Node* node) {
+void Cluster::Start(Node* node, bool had_torn_end) {
   RaftOptions options = options_.raft;
   options.id = node->id;
   options.random_seed =
@@ -51,7 +52,8 @@ void Cluster::Start(Node* node) {
   }
   const RaftStart start{.hard_state = node->disk.hard_state,
                         .applied = node->machine.applied,
-                        .conf_state = node->machine.members};
+                        .conf_state = node->machine.members,
+                        .had_torn_end = had_torn_end};
   node->raft = std::make_unique<Raft>(options, start, &node->disk);
 }
 
@@ -148,6 +150,7 @@ bool Cluster::TakeOutput(Node* node) {
     node->to_apply.push_back({std::nullopt, std::move(entry)});
   }
   AnswerReads(node, output_);
+  if (output_.withholds_vote) Trace(Who(*node) + "withholds its vote");
   if (output_.soft_state) {
     std::ostringstream text;
     text << Who(*node) << ToString(output_.soft_state->role) << " of term "
@@ -306,6 +309,14 @@ void Cluster::Restart(MemberId id) {
   HandleOutputs(id);
 }
 
+void Cluster::RestartTorn(MemberId id, uint64_t lost) {
+  MemoryStorage& disk = node(id).disk;
+  disk.CutFrom(disk.LastIndex() + 1 - lost);
+  disk.hard_state.commit = std::min(disk.hard_state.commit, disk.LastIndex());
+  Start(&node(id), /*had_torn_end=*/true);
+  HandleOutputs(id);
+}
+
 void Cluster::ReportIfSnapshot(const Message& message, bool ok) {
   if (message.type != MessageType::kSnapshot) return;
   if (raft(message.from) == nullptr) return;
@@ -332,7 +343,7 @@ void Cluster::Deliver(size_t at) {
   const Status stepped = to->Step(std::move(message));
   if (!stepped.ok()) {
     Trace(Who(node(id)) + stepped.message());
-    Violated(stepped.ToString());
+    Violated(stepped.message());
   }
   HandleOutputs(id);
   ReportIfSnapshot(sent, true);

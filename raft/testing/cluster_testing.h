@@ -102,6 +102,8 @@ class Cluster {
   // Loses the outputs that are not yet durable.
   void Crash(MemberId id);
   void Restart(MemberId id);
+  // Like Restart, after a torn end has cost the last `lost` entries on disk.
+  void RestartTorn(MemberId id, uint64_t lost);
   // Sets what the member's disk holds. Call only before its first step.
   void Preset(MemberId id, const std::vector<Term>& terms,
               const HardState& hard_state);
@@ -114,7 +116,7 @@ class Cluster {
   void Settle();
 
  private:
-  void Start(Node* node);
+  void Start(Node* node, bool had_torn_end = false);
   bool TakeOutput(Node* node);
   void Emit(Node* node, Message message);
   static Snapshot StateNow(const Node& node);

@@ -33,10 +33,13 @@ Status MemoryStorage::Entries(LogIndex low, LogIndex high, uint64_t max_bytes,
 
 void MemoryStorage::Append(std::vector<Entry> entries) {
   if (entries.empty()) return;
-  const LogIndex first = entries.front().index;
+  CutFrom(entries.front().index);
+  for (Entry& entry : entries) entries_.push_back(std::move(entry));
+}
+
+void MemoryStorage::CutFrom(LogIndex first) {
   CHECK(first > compacted_ && first <= LastIndex() + 1) << first;
   while (LastIndex() >= first) entries_.pop_back();
-  for (Entry& entry : entries) entries_.push_back(std::move(entry));
 }
 
 void MemoryStorage::Install(const Snapshot& snapshot) {

@@ -31,6 +31,8 @@ class MemoryStorage : public LogStorage {
   const Snapshot& snapshot() const { return snapshot_; }
   // Replaces the log from the index of the first of `entries` on.
   void Append(std::vector<Entry> entries);
+  // Drops the entries from `first` on.
+  void CutFrom(LogIndex first);
   // Replaces log and snapshot.
   void Install(const Snapshot& snapshot);
   // Saves a snapshot that this member took; keeps the log.

@@ -20,6 +20,13 @@ RandomSchedule::RandomSchedule(uint64_t seed)
   disorder_ = random_.OneIn(3) ? 0 : random_.Below(60);
   apply_by_hand_ = random_.OneIn(2);
   churn_ = random_.OneIn(3);
+  tears_ = seed % 4 == 3;  // not drawn, so that old seeds keep their runs
+}
+
+// The torn ends have no entry that was acknowledged.
+void RandomSchedule::Restart(MemberId id) {
+  if (tears_ && random_.OneIn(2)) return cluster_.RestartTorn(id, /*lost=*/0);
+  cluster_.Restart(id);
 }
 
 ClusterOptions RandomSchedule::Options(uint64_t seed, Random* random) {
@@ -146,7 +153,7 @@ void RandomSchedule::StepFault() {
   Cluster::Node* node = Any();
   const uint64_t draw = churn_ ? random_.Between(4, 30) : random_.Below(10);
   if (node->raft == nullptr) {
-    cluster_.Restart(node->id);
+    Restart(node->id);
   } else if (draw < 3) {
     ++counts_.crashes;
     // Some outputs may have reached the disk without being acknowledged.
@@ -215,7 +222,7 @@ void RandomSchedule::ChangeMembers(MemberId at) {
 std::string RandomSchedule::Recover() {
   cluster_.cuts().clear();
   for (Cluster::Node& node : cluster_.nodes()) {
-    if (node.raft == nullptr) cluster_.Restart(node.id);
+    if (node.raft == nullptr) Restart(node.id);
   }
   for (int round = 0; round < 400; ++round) {
     RoundWithoutFaults(round);

@@ -41,6 +41,7 @@ class RandomSchedule {
   void StepNetwork();
   void StepMember();
   void StepFault();
+  void Restart(MemberId id);
   void StepAdmin();
   void ChangeMembers(MemberId at);
   void Cut();
@@ -63,6 +64,7 @@ class RandomSchedule {
   uint64_t disorder_ = 0;
   bool apply_by_hand_ = false;
   bool churn_ = false;  // faults are mostly elections
+  bool tears_ = false;  // restarts find torn ends
 };
 
 }  // namespace strata::raft
