@@ -1,33 +1,27 @@
 #include "raft/log.h"
 
 #include <algorithm>
-#include <string_view>
 #include <utility>
 
 #include "base/check.h"
 
 namespace strata::raft {
-namespace {
-
-constexpr std::string_view kKeepDirectory =
-    "keep this member's directory, because it may hold the only copy of "
-    "acknowledged writes; stop the clients, copy the directories of all "
-    "members, and find out which of the others has lost data";
-
-}  // namespace
 
 Status LeaderLacksEntryError(LogIndex index) {
-  return DataLossError(
+  return FailedPreconditionError(
              "raft: the leader lacks entries that this member knows to be "
              "committed: their logs differ at entry " +
              std::to_string(index.value()))
       .WithReason(Reason::kLogContradicted)
-      .WithHint(std::string(kKeepDirectory));
+      .WithHint(
+          "keep this member's directory, because it may hold the only copy of "
+          "acknowledged writes; stop the clients, copy the directories of all "
+          "members, and find out which of the others has lost data");
 }
 
 bool IsLeaderLacksEntry(const Status& status) {
   return status.reason() == Reason::kLogContradicted &&
-         status.hint() == kKeepDirectory;
+         status.code() == Code::kFailedPrecondition;
 }
 
 const Entry& EntryQueue::at(LogIndex index) const {

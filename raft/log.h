@@ -16,10 +16,9 @@
 namespace strata::raft {
 
 // The error of a follower whose leader lacks the committed entry at `index`. It
-// is DataLoss with Reason::kLogContradicted, and its hint advises the user.
+// is FailedPrecondition with Reason::kLogContradicted, because this follower is
+// intact and must not be replaced. One that lacks entries itself has DataLoss.
 Status LeaderLacksEntryError(LogIndex index);
-// Tells that error from the other one with its reason, in which the follower
-// lacks entries. This follower is intact, so it must not be replaced.
 bool IsLeaderLacksEntry(const Status& status);
 
 // Consecutive entries, which can be removed from either end.

@@ -71,9 +71,9 @@ class Raft {
 
   // A tick of the shell's clock has passed.
   void Tick();
-  // Handles a message. Returns InvalidArgument if it is malformed, and DataLoss
-  // if it contradicts a committed entry; the log is then unchanged, and the
-  // member must stop.
+  // Handles a message. Returns InvalidArgument if it is malformed, and an error
+  // with Reason::kLogContradicted if it contradicts a committed entry; the log
+  // is then unchanged, and the member must stop.
   Status Step(Message message);
 
   // Proposes an entry; a follower forwards it to the leader (thesis 6.2). OK
