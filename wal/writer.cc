@@ -676,12 +676,7 @@ Status Writer::RemoveOldest() {
   Segment& oldest = segments_.front();
   const std::string path = PathOf(oldest.name);
   if (frees_slowly && oldest.file == nullptr) {
-    // Opening a file with other hard links for writing would copy it.
-    const StatusOr<std::optional<Inode>> inode = InodeAt(env_, path);
-    if (inode.ok() && inode->value_or(Inode()).links <= 1) {
-      auto opened = env_->Open(path, OpenMode::kReadWrite);
-      if (opened.ok()) oldest.file = *std::move(opened);
-    }
+    oldest.file = OpenToReclaim(env_, path);
   }
   // An earlier call may have removed it, and lacked a descriptor for the sync.
   if (env_->Exists(path)) RETURN_IF_ERROR(env_->Remove(path));

@@ -3,7 +3,6 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <chrono>
 #include <utility>
 
@@ -14,6 +13,25 @@ namespace {
 
 constexpr Duration kCheckInterval = std::chrono::milliseconds(250);
 
+// Nothing if it is not one of the operating system's files.
+std::optional<struct stat> StatOf(const File& file) {
+  const std::optional<int> descriptor = PosixDescriptor(file);
+  struct stat info;
+  if (!descriptor || fstat(*descriptor, &info) != 0) return std::nullopt;
+  return info;
+}
+
+std::optional<Inode> InodeOf(const File& file) {
+  const std::optional<struct stat> info = StatOf(file);
+  if (!info.has_value()) return std::nullopt;
+  return Inode{info->st_dev, info->st_ino};
+}
+
+StatusOr<std::optional<Inode>> InodeAt(Env* env, const std::string& path) {
+  ASSIGN_OR_RETURN(const auto file, env->Open(path, OpenMode::kReadOnly));
+  return InodeOf(*file);
+}
+
 // Returns what has happened to the file at `path`, or null. An error such as a
 // shortage of descriptors says nothing about that.
 const char* FateOf(Env* env, const std::string& path,
@@ -21,20 +39,24 @@ const char* FateOf(Env* env, const std::string& path,
   const StatusOr<std::optional<Inode>> found = InodeAt(env, path);
   if (found.status().code() == Code::kNotFound) return "deleted or moved";
   if (!found.ok() || !found->has_value() || !known.has_value()) return nullptr;
-  const bool is_same =
-      (*found)->device == known->device && (*found)->number == known->number;
-  return is_same ? nullptr : "replaced";
+  return *found == known ? nullptr : "replaced";
 }
 
 }  // namespace
 
-StatusOr<std::optional<Inode>> InodeAt(Env* env, const std::string& path) {
-  ASSIGN_OR_RETURN(const auto file, env->Open(path, OpenMode::kReadOnly));
-  const std::optional<int> descriptor = PosixDescriptor(*file);
-  if (!descriptor.has_value()) return std::optional<Inode>();
-  struct stat info;
-  if (fstat(*descriptor, &info) != 0) return ErrnoError("stat " + path, errno);
-  return std::optional(Inode{info.st_dev, info.st_ino, info.st_nlink});
+bool StillNames(Env* env, const std::string& path, const File& file) {
+  const StatusOr<std::optional<Inode>> found = InodeAt(env, path);
+  return found.ok() && found->has_value() && *found == InodeOf(file);
+}
+
+std::unique_ptr<File> OpenToReclaim(Env* env, const std::string& path) {
+  auto file = env->Open(path, OpenMode::kReadOnly);
+  if (!file.ok()) return nullptr;
+  if (const auto info = StatOf(**file); info && info->st_nlink > 1) {
+    return nullptr;
+  }
+  file = env->Open(path, OpenMode::kReadWrite);
+  return file.ok() ? *std::move(file) : nullptr;
 }
 
 void FileWatch::Add(const std::string& path) {

@@ -15,16 +15,21 @@
 
 namespace strata {
 
-// What the operating system knows of a file, apart from its name.
+// Identifies one of the operating system's files, whatever its names.
 struct Inode {
   uint64_t device = 0;
   uint64_t number = 0;
-  uint64_t links = 0;
+
+  friend bool operator==(const Inode&, const Inode&) = default;
 };
 
-// NotFound if `path` is missing. Nothing if `env` does not open the operating
-// system's files.
-StatusOr<std::optional<Inode>> InodeAt(Env* env, const std::string& path);
+// Whether `path` is known to name the open `file`.
+bool StillNames(Env* env, const std::string& path, const File& file);
+
+// Opens a file that is about to be removed, for a Reclaimer. Returns null after
+// an error, and for a file with other hard links, which such an open would
+// copy.
+std::unique_ptr<File> OpenToReclaim(Env* env, const std::string& path);
 
 // Notices that a file in use was deleted or replaced. Writes and syncs of such
 // a file still succeed, but no later open finds them. Thread-safe.

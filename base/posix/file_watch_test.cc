@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdlib>
+#include <filesystem>
 #include <memory>
 #include <string>
 
@@ -45,6 +46,17 @@ TEST_F(FileWatchTest, APollReportsAReplacementOnceWithinASecond) {
   EXPECT_EQ(losses, 1);
   world_.RunFor(std::chrono::seconds(5));
   EXPECT_EQ(losses, 1);
+}
+
+TEST_F(FileWatchTest, ALinkedFileIsNotCopiedToBeReclaimed) {
+  EXPECT_NE(OpenToReclaim(env_, path_), nullptr);
+  const std::string link = path_ + ".link";
+  std::filesystem::create_hard_link(path_, link);
+  EXPECT_EQ(OpenToReclaim(env_, link), nullptr);
+  EXPECT_TRUE(StillNames(env_, link, *file_));
+  CHECK_OK(env_->Open(link, OpenMode::kReadWrite));
+  EXPECT_FALSE(StillNames(env_, link, *file_));
+  EXPECT_EQ(watch_->Check(), Status::Ok());
 }
 
 TEST_F(FileWatchTest, AFileThatIsNoLongerWatchedMayGo) {

@@ -185,8 +185,8 @@ Status PosixEnv::Unshare(const std::string& path, Location at) {
   RETURN_IF_ERROR(shared->LockAllowingReaders());
   // Another process may have replaced it before that lock was taken.
   if (!HasOtherLinks(at, &info)) return Status::Ok();
-  const std::string temporary = path + ".tmp";
-  RETURN_IF_ERROR(RemoveAll(temporary));
+  const std::string temporary = path + ".tmp.private";
+  if (Exists(temporary)) RETURN_IF_ERROR(Remove(temporary));
   ASSIGN_OR_RETURN(const Location temporary_at, Locate(temporary));
   const int copy = OpenFile(temporary_at, OpenFlags(OpenMode::kCreateNew));
   if (copy < 0) return ErrnoError("open " + temporary, errno);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "base/posix/file_watch.h"
 #include "engine/convertible.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
@@ -157,9 +158,9 @@ void IndexDirectory::RemoveAllBut(const std::vector<uint64_t>& ids,
         name.ends_with(kDictionarySuffix))
       continue;
     const std::string path = JoinPath(options_.directory, name);
-    auto file = options_.env->Open(path, OpenMode::kReadWrite);
-    if (options_.env->Remove(path).ok() && file.ok() && !urgent)
-      reclaimer_.Add(*std::move(file));
+    auto file = urgent ? nullptr : OpenToReclaim(options_.env, path);
+    if (options_.env->Remove(path).ok() && file != nullptr)
+      reclaimer_.Add(std::move(file));
   }
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/loop/detached.h"
+#include "base/posix/file_watch.h"
 
 namespace strata::rpc {
 namespace {
@@ -212,8 +213,12 @@ Status AuditLog::WriteSome(std::string_view* lines) {
   return written;
 }
 
-// Before each batch, because another program may have moved the file.
+// Before each batch, because another program may have moved the file. Another
+// open would also separate the file from a hard link that was made to read it.
 Status AuditLog::Reopen() {
+  if (file_ != nullptr && StillNames(env_, options_.path, *file_)) {
+    return Status::Ok();
+  }
   ASSIGN_OR_RETURN(file_, env_->Open(options_.path, OpenMode::kCreate));
   return Status::Ok();
 }

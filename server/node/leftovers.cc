@@ -171,7 +171,7 @@ StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
   };
   // Spare segments have no records. etcd keeps a log that it has repaired.
   const Judge in_wal = [](std::string_view name, const std::string&) {
-    if (name.ends_with(".wal.tmp")) return Fate::kRemove;  // of a rebuild
+    if (name.contains(".wal.tmp")) return Fate::kRemove;  // an unfinished copy
     if (name.ends_with(wal::kTornExtension)) return Fate::kRemove;
     return name.ends_with(".broken") ? Fate::kReport : Fate::kKeep;
   };
