@@ -200,8 +200,10 @@ Frame ParseFrame(std::string_view segment, uint64_t offset) {
   CHECK_EQ(offset % kLengthBytes, 0U);
   if (offset >= segment.size()) return Frame{};
   const uint64_t rest = segment.size() - offset;
-  if (rest < kLengthBytes)
+  if (rest < kLengthBytes) {
+    if (AllZero(segment.substr(offset))) return Frame{};
     return Broken("the file ends inside a length field", rest);
+  }
   const uint64_t length = LoadLittle64(segment.data() + offset);
   if (length == 0) return Frame{};
   const uint64_t body_bytes = length & kLengthMask;

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/bytes.h"
 #include "base/crc32c.h"
 #include "wal/tail.h"
 
@@ -41,15 +42,22 @@ bool ContinuesChecksum(const Frame& frame, uint32_t crc) {
 struct Cursor {
   uint64_t offset = 0;
   uint32_t crc = 0;
+
+  friend bool operator==(const Cursor&, const Cursor&) = default;
 };
 
 // Finds where the records of a segment continue after damage.
 class Resynchronizer {
  public:
-  // `last_crc` is the checksum after the segment's records, if that is known.
-  Resynchronizer(std::string_view bytes, uint64_t sequence,
-                 std::optional<uint32_t> last_crc)
-      : bytes_(bytes), sequence_(sequence), last_crc_(last_crc) {}
+  // `next_crc` is the checksum with which the next segment begins, if known.
+  Resynchronizer(std::string_view bytes, const LogFiles& files,
+                 const SegmentName& name, std::optional<uint32_t> next_crc)
+      : bytes_(bytes),
+        sequence_(name.sequence),
+        synced_{files.SyncedOffsetIn(name),
+                files.synced.value_or(LogPlace()).crc},
+        next_crc_(next_crc),
+        may_lack_marks_(!files.synced.has_value()) {}
 
   // Each record's checksum continues that of the previous one. So the first
   // record after damage cannot be verified, but its stored checksum verifies
@@ -78,18 +86,24 @@ class Resynchronizer {
   }
 
   // Whether the records from `cursor` on belong to this log, and not to a copy
-  // of a log inside a damaged record. They do if they lead to a sync mark or to
-  // the segment's last checksum. A log without marks offers no such proof, and
-  // is trusted. Sets `*end` to where the records end.
+  // of a log inside a damaged record. They do if they lead to a sync mark, to a
+  // place whose checksum is known, or to the end of a segment that has no such
+  // place after them. A log without marks is trusted even if they end earlier,
+  // at further damage. Sets `*end` to where the records end.
   bool IsOwn(Cursor cursor, uint64_t* end) {
+    const bool can_be_verified = next_crc_ || cursor.offset <= synced_.offset;
     for (;;) {
-      if (HasSyncMark(bytes_, sequence_, cursor.offset)) return true;
+      if (cursor == synced_ || HasSyncMark(bytes_, sequence_, cursor.offset)) {
+        return true;
+      }
       const Frame frame = ParseFrame(bytes_, cursor.offset);
       if (!ContinuesChecksum(frame, cursor.crc)) break;
       cursor = {cursor.offset + frame.bytes, frame.record.crc};
     }
     *end = cursor.offset;
-    return cursor.crc == last_crc_ || !HasMarks();
+    if (cursor.crc == next_crc_) return true;
+    if (may_lack_marks_ && !HasMarks()) return true;
+    return !can_be_verified && AllZero(bytes_.substr(cursor.offset));
   }
 
   bool HasMarks() {
@@ -101,11 +115,13 @@ class Resynchronizer {
 
   const std::string_view bytes_;
   const uint64_t sequence_;
-  const std::optional<uint32_t> last_crc_;
+  const Cursor synced_;  // at offset 0 if it is in another segment
+  const std::optional<uint32_t> next_crc_;
+  const bool may_lack_marks_;
   uint64_t unmarked_ = 0;  // no mark begins before this offset
 };
 
-StatusOr<std::optional<uint32_t>> LastCrc(const LogFiles& files,
+StatusOr<std::optional<uint32_t>> NextCrc(const LogFiles& files,
                                           size_t segment) {
   std::optional<uint32_t> crc;
   if (segment + 1 < files.names.size()) {
@@ -115,8 +131,6 @@ StatusOr<std::optional<uint32_t>> LastCrc(const LogFiles& files,
                           kRecordHeadBytes));
     const Frame first = ParseFrame(head, 0);
     if (first.kind == Frame::Kind::kRecord) crc = first.record.crc;
-  } else if (files.synced.has_value()) {
-    crc = files.synced->crc;
   }
   return crc;
 }
@@ -129,8 +143,8 @@ Status SalvageSegment(const LogFiles& files, size_t segment,
   const std::string path = files.PathOf(name);
   ASSIGN_OR_RETURN(const std::string bytes,
                    ReadDespiteErrors(files.env, path, kLargestSegmentBytes));
-  ASSIGN_OR_RETURN(const auto last_crc, LastCrc(files, segment));
-  Resynchronizer resynchronizer(bytes, name.sequence, last_crc);
+  ASSIGN_OR_RETURN(const auto next_crc, NextCrc(files, segment));
+  Resynchronizer resynchronizer(bytes, files, name, next_crc);
   const uint64_t synced = files.SyncedOffsetIn(name);
   for (Cursor at = {0, ParseFrame(bytes, 0).record.crc};;) {
     const Frame frame = ParseFrame(bytes, at.offset);

@@ -140,9 +140,11 @@ Status ProgramLog::Open() {
   Env* const env = options_.env;
   WalOptions options = {.segment_bytes = options_.segment_bytes};
   if (!env->Exists(directory_)) {
-    // Another process may create it in the meantime.
     const Status created = Create(options);
-    if (!env->Exists(directory_)) return created;
+    // Another process may have created it in the meantime.
+    const bool is_late = created.code() == Code::kAlreadyExists ||
+                         created.reason() == Reason::kDirectoryNotEmpty;
+    if (!is_late || !env->Exists(directory_)) RETURN_IF_ERROR(created);
   }
   ASSIGN_OR_RETURN(LockedLog log,
                    LockLog(env, directory_, OpenMode::kReadWrite));
@@ -285,6 +287,13 @@ Status ProgramLog::DeleteSegments(uint64_t first, uint64_t replayed) {
     space_.FreeReserve();
     RETURN_IF_ERROR(wal_->StartSegment());
     RETURN_IF_ERROR(wal_->Release(LogIndex(first), /*keep=*/1));
+  }
+  // A drop that the full disk has kept out of the segments may fit now.
+  if (first > logged_first_) {
+    AppendDrop(wal_.get(), first);
+    const Status logged = wal_->Sync();
+    if (logged.ok()) logged_first_ = first;
+    if (!IsFullDisk(logged)) RETURN_IF_ERROR(logged);
   }
   space_.Refresh();
   return Status::Ok();

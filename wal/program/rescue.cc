@@ -38,12 +38,14 @@ class Rescue {
   const std::function<void(uint64_t, uint64_t)>& progress_;
   uint64_t steps_ = 0;
   bool is_program_log_ = false;
+  LogIndex last_read_;
+  std::string torn_end_;
   RescueReport report_;
 };
 
 Status Rescue::ForEach(const VisitSalvaged& visit) {
   for (size_t i = 0; i < files_.names.size(); ++i) {
-    RETURN_IF_ERROR(SalvageSegment(files_, i, visit));
+    RETURN_IF_ERROR(SalvageSegment(files_, i, visit, &torn_end_));
     progress_(++steps_, 2 * files_.names.size());
   }
   return Status::Ok();
@@ -60,7 +62,9 @@ Status Rescue::Note(const StatusOr<Record>& record) {
     NoteFault(record.status());
     report_.may_end_early = true;
   } else if (record->type == RecordType::kEntry) {
-    if (!ViewProgramEntry(record->data)) return Status::Ok();
+    const auto entry = ViewProgramEntry(record->data);
+    if (!entry) return Status::Ok();
+    last_read_ = entry->index;
     report_.may_end_early = false;
   } else if (record->type == RecordType::kState) {
     const StatusOr<uint64_t> first = FirstPositionOf(record->data);
@@ -83,7 +87,13 @@ Status Rescue::Survey() {
   if (const Status last = files_.CheckLastSegment(); !last.ok()) {
     NoteFault(last);
   }
-  if (files_.synced.has_value()) report_.may_end_early = false;
+  if (!torn_end_.empty()) {
+    report_.faults.push_back("left out a torn end: " + torn_end_);
+  }
+  // The synced place then shows how many records the damage has taken.
+  if (files_.synced && last_read_ < files_.synced->last_index) {
+    report_.may_end_early = false;
+  }
   ASSIGN_OR_RETURN(const uint64_t first,
                    ReadDroppedFile(files_.env, files_.directory));
   report_.first = std::max(report_.first, first);

@@ -39,14 +39,13 @@ class RescueTest : public testing::Test {
       CHECK_OK(other->Append("foreign"));
       CHECK_OK(other->Sync());
     }
-    std::string copy =
-        ReadFile(&env_, "/other/wal/" + SegmentName().ToString(), 1 << 20)
-            .value();
-    copy.resize(copy.find_last_not_of('\0') + 2);
+    copy_ = ReadFile(&env_, "/other/wal/" + SegmentName().ToString(), 1 << 20)
+                .value();
+    copy_.resize(copy_.find_last_not_of('\0') + 2);
     const auto log = OpenLog(&env_, "/log");
     for (uint64_t i = 1; i <= kRecords; ++i) {
       records_.push_back("<" + std::to_string(i) + ">" +
-                         std::string(600 + i, 'x') + (i % 5 == 0 ? copy : ""));
+                         std::string(600 + i, 'x') + (i % 5 == 0 ? copy_ : ""));
       CHECK_OK(log->Append(records_.back()));
       if (i % 2 == 0) CHECK_OK(log->Sync());
     }
@@ -77,6 +76,7 @@ class RescueTest : public testing::Test {
   }
 
   FakeEnv env_{{.file_bytes_max = 128 << 20}};
+  std::string copy_;
   std::vector<std::string> records_;
   LogFiles files_;
 };
@@ -128,6 +128,49 @@ TEST_F(RescueTest, ThePositionsOfAMissingFileAreNotUsedAgain) {
               std::max<uint64_t>(name.first_index.value(), 3));
     CheckRescued(env.get(), report);
   }
+}
+
+// As after release 1.4.0 has continued the log, or after a power loss.
+TEST(RescueOfUnmarkedTest, TheRecordsAfterTheSyncedPlaceAreKeptToo) {
+  FakeEnv env({.file_bytes_max = 128 << 20});
+  auto log = OpenLog(&env, "/log");
+  CHECK_OK(log->Append("first"));
+  CHECK_OK(log->Sync());
+  const std::string stale = ReadFile(&env, "/log/wal/0.synced", 1000).value();
+  for (int i = 0; i < 50; ++i) CHECK_OK(log->Append(std::string(1000, 'x')));
+  log.reset();
+  CHECK_OK(WriteFileAtomically(&env, "/log/wal/0.synced", stale));
+  CHECK_OK(
+      env.Open("/log/wal/" + SegmentName().ToString(), OpenMode::kReadWrite)
+          .value()
+          ->WriteAt(4096, std::string(1024, '\0')));
+  const RescueReport report = Rescue(&env).value();
+  EXPECT_FALSE(report.complete());
+  EXPECT_EQ(report.next, 52U);
+  EXPECT_GE(report.rescued, 48U);
+}
+
+TEST_F(RescueTest, ASegmentWithoutItsOnlyMarkAddsNoForeignRecord) {
+  CHECK_OK(env_.RemoveAll("/log"));
+  records_.clear();
+  auto log = OpenLog(&env_, "/log");
+  for (uint64_t i = 1; i <= kRecords; ++i) {
+    records_.push_back(std::string(600 + i, 'x') + (i <= 8 ? copy_ : ""));
+    CHECK_OK(log->Append(records_.back()));
+  }
+  log.reset();
+  const LogFiles files = ListLog(&env_, "/log/wal").value();
+  const std::string path = files.PathOf(files.names.back());
+  // Zeros take the only mark, and the head of each record that has a copy.
+  const std::string bytes = ReadFile(&env_, path, 1 << 20).value();
+  size_t at = 0;
+  for (int i = 0; i < 8; ++i, at += copy_.size()) {
+    at = bytes.find(std::string(600, 'x'), at);
+    CHECK_OK(env_.Open(path, OpenMode::kReadWrite)
+                 .value()
+                 ->WriteAt(at - 32, std::string(512, '\0')));
+  }
+  EXPECT_GE(CheckRescued(&env_, Rescue(&env_).value()).size(), 8U);
 }
 
 TEST_F(RescueTest, MistakesAreRefused) {
