@@ -19,7 +19,7 @@ namespace strata::raft {
 // is at least as up to date as those of all other voters. It learns where their
 // logs end from their vote and pre-vote requests.
 //
-// Owned by a Raft, which destroys it when the doubt ends. It is not persisted.
+// Owned by a Raft, which destroys it when the doubt ends.
 class Doubt {
  public:
   // The doubt expires after this many election timeouts without a leader,

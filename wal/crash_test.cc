@@ -309,6 +309,7 @@ INSTANTIATE_TEST_SUITE_P(
                       Planted{"wal/skip_rotation_dir_sync", Rotate},
                       Planted{"wal/sync_late", CreateAndFill},
                       Planted{"wal/keep_torn_tail", CreateAndFill},
+                      Planted{"wal/synced_file_ahead", CreateAndFill},
                       Planted{"wal/restart_crc", Rotate}),
     [](const auto& info) {
       return std::string(info.param.mistake.substr(sizeof "wal"));

@@ -30,24 +30,29 @@ Status CopyRange(const File* from, uint64_t begin, uint64_t end, File* to,
   return Status::Ok();
 }
 
-// Returns the path for the next torn end, after deleting the oldest ones. The
-// names begin with a counter.
-StatusOr<std::string> NextTornPath(const LogFiles& files, const LogPlace& end) {
+// The names of the saved torn ends, oldest first. They begin with a counter.
+StatusOr<std::vector<std::string>> ListTornFiles(const LogFiles& files) {
   ASSIGN_OR_RETURN(auto names, files.env->List(files.directory));
-  const auto number = [](const std::string& name) {
-    return ParseHex16(std::string_view(name).substr(0, 16));
-  };
   std::erase_if(names, [&](const std::string& name) {
-    return !name.ends_with(kTornExtension) || !number(name);
+    return !name.ends_with(kTornExtension) || !ParseHex16(name.substr(0, 16));
   });
+  return names;
+}
+
+std::string TornSuffix(const LogPlace& end) {
+  return "-after-entry-" + std::to_string(end.last_index.value()) +
+         kTornExtension;
+}
+
+// Returns the path for the next torn end, after deleting the oldest ones.
+StatusOr<std::string> NextTornPath(const LogFiles& files, const LogPlace& end) {
+  ASSIGN_OR_RETURN(const auto names, ListTornFiles(files));
   for (size_t i = 0; i + kKeptTornFiles <= names.size(); ++i) {
     RETURN_IF_ERROR(files.env->Remove(JoinPath(files.directory, names[i])));
   }
-  const uint64_t next = names.empty() ? 0 : *number(names.back()) + 1;
-  return JoinPath(files.directory, Hex16(next) + "-segment-" +
-                                       std::to_string(end.segment.sequence) +
-                                       "-offset-" + std::to_string(end.offset) +
-                                       kTornExtension);
+  const uint64_t next =
+      names.empty() ? 0 : *ParseHex16(names.back().substr(0, 16)) + 1;
+  return JoinPath(files.directory, Hex16(next) + TornSuffix(end));
 }
 
 Status SaveTornBytes(const LockedLog& log, const LogImage& image,
@@ -107,7 +112,11 @@ StatusOr<std::unique_ptr<Writer>> ResumeLog(LockedLog log, LogImage* image,
   RETURN_IF_ERROR(
       SegmentPreparer::RemoveLeftovers(log.files.env, log.files.directory));
   RETURN_IF_ERROR(CutTail(log, image, logger));
-  const WalContent& content = image->content;
+  WalContent& content = image->content;
+  ASSIGN_OR_RETURN(const auto torn, ListTornFiles(log.files));
+  content.ends_at_cut =
+      image->torn_end != 0 ||
+      (!torn.empty() && torn.back().ends_with(TornSuffix(image->end)));
   const bool durable = options.just_created && image->torn_end == 0 &&
                        image->end.last_index == LogIndex(0) &&
                        content.hard_state == raft::HardState{};

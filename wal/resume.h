@@ -14,7 +14,7 @@ namespace strata::wal {
 
 // Prepares a log that was read to its end for appending: saves and cuts off a
 // torn end, and makes the records durable. Adds the name of the saved file to
-// the image's `cut_tail`.
+// the image's `cut_tail`, and sets its `ends_at_cut`.
 StatusOr<std::unique_ptr<Writer>> ResumeLog(LockedLog log, LogImage* image,
                                             const WalOptions& options,
                                             Logger* logger);

@@ -8,6 +8,7 @@
 #include <map>
 #include <string>
 
+#include "base/bytes.h"
 #include "base/testing/fake_env.h"
 #include "wal/log_files.h"
 #include "wal/reader.h"
@@ -198,6 +199,31 @@ TEST_F(SyncedTest, ATornEndIsSavedBeforeItIsCut) {
   EXPECT_EQ(Files(env.get()).size(), 2U + 4) << "the newest four are kept";
 }
 
+TEST_F(SyncedTest, ACutIsRememberedUntilTheLogGrows) {
+  Append(3);
+  Append(1, /*sync=*/false);
+  const auto env = AfterKill();
+  EXPECT_FALSE(Open(AfterKill().get()).value().ends_at_cut);
+  env->FlipBit(Last(), Synced().offset + 100, 0);
+  EXPECT_TRUE(Open(env.get()).value().ends_at_cut);
+  WalContent content;
+  wal_ = Wal::Open(env.get(), kDirectory, {}, LogIndex(), kOptions,
+                   Logger::Null(), &content)
+             .value();
+  EXPECT_TRUE(content.ends_at_cut && !content.cut_tail);
+  entries_ = 3;
+  Append(1);
+  wal_.reset();
+  EXPECT_FALSE(Open(env.get()).value().ends_at_cut);
+}
+
+TEST_F(SyncedTest, ASegmentOfAnOddSizeMayEndInLessThanALengthField) {
+  Append(3);
+  const auto env = AfterKill();
+  CHECK_OK(Edit(env.get(), Last())->Resize(Synced().offset + 1));
+  EXPECT_EQ(Open(env.get()).value().entries.size(), 3U);
+}
+
 TEST_F(SyncedTest, AFullDiskDoesNotKeepALogWithATornEndClosed) {
   Append(3);
   Append(1, /*sync=*/false);
@@ -240,6 +266,24 @@ TEST_F(SyncedTest, DamageToTheFileItselfCostsNothing) {
     CHECK_OK(Edit(env.get(), PathOf(kSyncedFile))->Resize(at));
     EXPECT_EQ(Open(env.get()).value().entries.size(), 3U);
   }
+}
+
+// The bytes of format 9, worked out from format.md.
+TEST(SyncedFormatTest, TheFileAndAMarkKeepTheirBytes) {
+  FakeEnv env;
+  CHECK_OK(env.MakeDirs(kDirectory));
+  const LogPlace place = {{3, LogIndex(42)}, 4096, 0x01020304, LogIndex(50)};
+  CHECK_OK(SyncedFile(&env, kDirectory, /*map_anywhere=*/false).Set(place));
+  const std::string slot =
+      "03000000000000002a000000000000000010000000000000"
+      "3200000000000000040302019dccda59";
+  EXPECT_EQ(ToHex(Files(&env)[kSyncedFile]), slot + slot);
+  EXPECT_EQ(ReadSyncedPlace(&env, kDirectory).value(), place);
+  std::string record;
+  uint32_t crc = 0;
+  AppendRecord(&record, RecordType::kEntry, "hi", &crc, SyncMark(3, 4096));
+  EXPECT_EQ(ToHex(record),
+            "1200000000000086080210bf81ccee0c10c2b3f7ac0f1a026869000000000000");
 }
 
 // On a real disk, the file is soon written through a mapping.

@@ -84,6 +84,9 @@ struct WalContent {
   // The snapshot records of the segments read, oldest first.
   std::vector<WalSnapshot> snapshots;
   std::optional<std::string> cut_tail;  // describes the torn tail, for logging
+  // This or an earlier open has cut a torn tail off, and the log has not grown
+  // by an entry since.
+  bool ends_at_cut = false;
 };
 
 // The write-ahead log, in etcd's format (wal/format.md): segments

@@ -9,6 +9,7 @@
 #include "base/etcd_errors.h"
 #include "base/host/threads.h"
 #include "base/loop/run_and_wait.h"
+#include "base/posix/file_watch.h"
 #include "base/random.h"
 #include "raft/group/request.h"
 #include "raft/log_storage.h"
@@ -136,6 +137,7 @@ Status GroupMember::Recover() {
   // is committed.
   RETURN_IF_ERROR(RemoveUnfinished(options_.env, dir_.SnapPath()));
 
+  files_ = dir_.wal->files();
   replica_.emplace(TakeReplicaOptions(),
                    ReplicaDeps{.env = options_.env,
                                .loop = world_.loop,
@@ -160,7 +162,7 @@ ReplicaOptions GroupMember::TakeReplicaOptions() {
       .start = {.hard_state = dir_.log.hard_state,
                 .applied = index_,
                 .conf_state = roster_.conf_state(),
-                .had_torn_end = dir_.log.cut_tail.has_value()},
+                .had_torn_end = dir_.log.ends_at_cut},
       .log_before = index_,
       .log_before_term = term_,
       .entries = std::move(dir_.log.entries),
@@ -178,6 +180,7 @@ ReplicaOptions GroupMember::TakeReplicaOptions() {
 }
 
 void GroupMember::Start() {
+  files_->StartPolling([this](const Status& lost) { Fail(lost); });
   world_.loop->Post([this] {
     for (const auto& [name, address] : options_.peers) Dial(name, address);
     FollowRoster();
@@ -215,6 +218,7 @@ void GroupMember::HandOver(const std::function<void()>& done) {
 // Waits for the loops one after another, because a task on each may still post
 // a last task to the next.
 void GroupMember::Stop() {
+  files_->StopPolling();
   SetError(UnavailableError("it was stopped").WithReason(Reason::kStopped));
   has_failed_ = true;
   applier_.Halt();

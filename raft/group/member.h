@@ -157,7 +157,8 @@ class GroupMember final : private Machine {
   MessageFilter filter_{world_.loop, world_.transport, &gate_};
   Applier applier_;
   GroupSnapshots snapshots_;
-  std::optional<Replica> replica_;  // set by Open
+  std::optional<Replica> replica_;    // set by Open
+  std::shared_ptr<FileWatch> files_;  // the log's; set by Open
 
   // Bound to the node's loop.
   Roster roster_;

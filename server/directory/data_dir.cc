@@ -389,7 +389,7 @@ Status OpenLog(const NodeOptions& options, const NodeDeps& world,
   WalContent content;
   RETURN_IF_ERROR(OpenWal(options, world, paths, wal, dir, &content));
   dir->hard_state = content.hard_state;
-  dir->had_torn_end = content.cut_tail.has_value();
+  dir->had_torn_end = content.ends_at_cut;
   dir->entries = std::move(content.entries);
   if (departure) {
     RETURN_IF_ERROR(Depart(std::move(*departure), world, dir));

@@ -39,7 +39,7 @@ struct DataDir {
   raft::HardState hard_state;
   LogIndex last_index;  // of the log, durable
   Term last_term;
-  bool had_torn_end = false;  // the open has cut one off the log
+  bool had_torn_end = false;  // see WalContent::ends_at_cut
   // Those after the newest raft snapshot. There may be gaps before `applied`:
   // see StartFilter in check_log.h.
   std::vector<raft::Entry> entries;

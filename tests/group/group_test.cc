@@ -320,6 +320,14 @@ TEST_F(GroupTest, AProposerThatWaitsForAHangingDiskHoldsUpNoCallback) {
   processes_.clear();
 }
 
+TEST_F(GroupTest, AnIdleMemberStopsWhenItsDirectoryIsDeleted) {
+  Found({"a"});
+  Propose("a", 1);
+  ASSERT_EQ(Env::Posix()->RemoveAll(Directory("a")), Status::Ok());
+  EXPECT_TRUE(Eventually([&] { return !At("a")->GetStatus().error.ok(); }));
+  EXPECT_THAT(At("a")->Propose("").ToString(), HasSubstr("was deleted"));
+}
+
 TEST_F(GroupTest, ASlowSnapshotStopsNoApplyAndTruncatesTheLog) {
   Found({"a"});
   TallyOf("a").saves.Set(false);
