@@ -1,5 +1,6 @@
 // Durable appends to the log, each compared with a bare pwrite and fdatasync of
 // the same size on a file of zeros, which is the disk's floor at that moment.
+// OpenAndReplay compares a program's log with a plain read instead.
 //
 //   bazel run -c opt //bench:wal_bench -- --benchmark_repetitions=5
 //
@@ -8,6 +9,7 @@
 // STRATA_BENCH_DIR, by default /tmp.
 #include <benchmark/benchmark.h>
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <string>
@@ -21,6 +23,7 @@
 #include "base/loop.h"
 #include "bench/bare_sync.h"
 #include "raft/types.h"
+#include "strata/wal.h"
 #include "wal/wal.h"
 
 namespace strata {
@@ -103,6 +106,55 @@ void CreateAndClose(benchmark::State& state) {
   CHECK_OK(env->RemoveAll(directory));
 }
 
+// Reads the files of a log, without looking at their bytes.
+void ReadPlainly(const std::string& directory, uint64_t bytes) {
+  Env* const env = Env::Posix();
+  std::string block(256 << 10, '\0');
+  for (const std::string& name : env->List(directory).value()) {
+    if (!name.ends_with(".wal")) continue;
+    const auto file =
+        env->Open(JoinPath(directory, name), OpenMode::kReadOnly).value();
+    const uint64_t end = std::min(bytes, file->Size().value());
+    for (uint64_t at = 0; at < end; at += block.size()) {
+      CHECK_OK(
+          file->ReadAt(at, std::min(block.size(), end - at), block.data()));
+    }
+    bytes -= end;
+  }
+}
+
+// Opens, replays and closes a program's log that is in the page cache. The
+// floor, `bare`, reads as many bytes as the records have.
+void OpenAndReplay(benchmark::State& state) {
+  const std::string record(static_cast<size_t>(state.range(0)), 'x');
+  const auto bytes = static_cast<uint64_t>(state.range(1)) * 1'000'000;
+  const std::string directory = JoinPath(BenchScratch(), "program");
+  CHECK_OK(Env::Posix()->RemoveAll(directory));
+  auto log = WriteAheadLog::Open(directory).value();
+  while (log->next() <= bytes / record.size()) CHECK_OK(log->Append(record));
+  log.reset();
+  const auto visit = [](uint64_t, std::string_view data) {
+    benchmark::DoNotOptimize(data);
+    return Status::Ok();
+  };
+  Times bare_times;
+  Times log_times;
+  for (auto _ : state) {
+    bare_times.Add([&] { ReadPlainly(JoinPath(directory, "wal"), bytes); });
+    log_times.Add([&] {
+      CHECK_OK(WriteAheadLog::Open(directory).value()->Replay(1, visit));
+    });
+  }
+  CompareWithBare(bare_times, log_times, &state);
+  CHECK_OK(Env::Posix()->RemoveAll(directory));
+}
+
+BENCHMARK(OpenAndReplay)
+    ->ArgNames({"record_bytes", "megabytes"})
+    ->ArgsProduct({{100, 16 << 10}, {80, 800}})
+    ->Iterations(9)
+    ->UseRealTime()
+    ->Unit(benchmark::kMillisecond);
 BENCHMARK(DurableAppend)->Arg(1)->Arg(64)->UseRealTime();
 BENCHMARK(WalAppendWithoutSync)->Arg(1)->Arg(64)->UseRealTime();
 BENCHMARK(CreateAndClose)->UseRealTime()->Unit(benchmark::kMillisecond);

@@ -2,9 +2,11 @@
 #include <chrono>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/testing/fake_env.h"
+#include "base/testing/file_faults.h"
 #include "tests/whole/endings.h"
 #include "tests/whole/sim_host.h"
 #include "tests/whole/simulations.h"
@@ -101,12 +103,13 @@ class EmbeddedSite final : public Site {
 
   void Strike(Topic fault);
   void Open();
-  void Close(bool cleanly);
+  void Close(bool cleanly, bool keeps_cache = false);
   void Boot();
   void SetWrongClock();
   void SetClockError(Duration error);
   void FreeDisk();
   void FlipBitOfIndex();
+  void DamageLog();
   void Heal();
 
   Run& run_;
@@ -118,6 +121,7 @@ class EmbeddedSite final : public Site {
   TraceLogger logger_{&run_};
   FakeEnv disk_{{.file_bytes_max = uint64_t{256} << 20}};
   std::unique_ptr<Db> db_;
+  std::vector<DirectoryImage> older_logs_;
   Duration downtime_{};  // in all
   Duration clock_error_{};
   bool is_full_ = false;
@@ -138,8 +142,9 @@ void EmbeddedSite::Open() {
 }
 
 // Closes the store. Unless `cleanly` is set, it first cuts the disk's power, so
-// that the store can write nothing more, as if it had been killed.
-void EmbeddedSite::Close(bool cleanly) {
+// that the store can write nothing more, as if it had been killed. Only
+// with `keeps_cache` do all unsynced writes then survive.
+void EmbeddedSite::Close(bool cleanly, bool keeps_cache) {
   if (!cleanly) disk_.PowerOffAt(1);
   AnnounceClose();
   const Status closed = db_->Close();
@@ -147,7 +152,7 @@ void EmbeddedSite::Close(bool cleanly) {
   if (!closed.ok() && !disk_.powered_off() && MonotonicNow() > full_until_) {
     run_.Fail("the store does not close: ", closed);
   }
-  const bool has_crashed = disk_.powered_off() || !cleanly;
+  const bool has_crashed = (disk_.powered_off() || !cleanly) && !keeps_cache;
   disk_.Crash(has_crashed ? PowerLoss::Random(random_.Next())
                           : PowerLoss::Everything());
   disk_.PowerOffAt(UINT32_MAX);
@@ -211,6 +216,28 @@ void EmbeddedSite::FlipBitOfIndex() {
   disk_.FlipBit(path, random_.Below(bytes->size()), 0);
 }
 
+// After a close or a kill, one fault in one file of the log must cost no write.
+// If the store refuses to open, it must open once the file is back.
+void EmbeddedSite::DamageLog() {
+  const std::string directory = Text(kStoreDirectory, "/member/wal");
+  Close(/*cleanly=*/random_.OneIn(2), /*keeps_cache=*/true);
+  DirectoryImage intact = TakeImage(&disk_, directory).value();
+  const FileFault fault =
+      InjectFileFault(&disk_, directory, older_logs_, &random_).value();
+  older_logs_ = {std::move(intact)};
+  run_.Trace(fault.description);
+  auto opened = Db::Open(kStoreDirectory, options_);
+  if (opened.ok()) {
+    db_ = *std::move(opened);
+    return;
+  }
+  if (opened.status().code() != Code::kDataLoss) {
+    run_.Fail("the damage is reported as ", opened.status());
+  }
+  CHECK_OK(UndoFileFault(&disk_, fault));
+  Open();
+}
+
 void EmbeddedSite::Disturb() {
   if (options_.compression == Compression::kZstd)
     run_.Note(Topic::kCompression);
@@ -240,6 +267,8 @@ void EmbeddedSite::Strike(Topic fault) {
     full_until_ = Time::max();
     disk_.SetCapacity(disk_.UsedBytes() + random_.Below(100'000));
     truth_.LoseKeptHistory();
+  } else if (fault == Topic::kBitFlip && random_.OneIn(2)) {
+    DamageLog();
   } else {
     Close(/*cleanly=*/random_.OneIn(2));
     if (fault == Topic::kBitFlip) FlipBitOfIndex();
