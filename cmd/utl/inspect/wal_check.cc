@@ -64,17 +64,17 @@ Status CheckWal(const Context& context, const Target& target) {
 
 void AddWalCheck(Command* wal) {
   auto target = std::make_shared<Target>();
-  Command* command = wal->Add(
-      "check", "Verify a write-ahead log as the server does at startup");
+  Command* command =
+      wal->Add("check", "Verify a write-ahead log as an open does");
   AddTarget(command, target.get(), "DIRECTORY");
   command->notes =
-      "Checks checksums, order and content, and whether the tail is a torn\n"
-      "write or damage. For a data directory, also checks that the log "
-      "reaches\n"
-      "the db file's applied index. Exits with 0 if the log is intact, and "
-      "with\n"
-      "1 if it is damaged, in use, missing or unreadable. A torn tail is not\n"
-      "damage: the server truncates it and loses no acknowledged write.\n"
+      "Checks checksums, order and content, and that the log reaches the "
+      "place\n"
+      "up to which it was synced. For a data directory, it must also reach "
+      "the\n"
+      "db file's applied index. Exits with 0 if the log is intact, and with 1\n"
+      "if it is damaged, in use, missing or unreadable. A torn tail is not\n"
+      "damage: the next open saves it and cuts it off.\n"
       "Example:\n\n"
       "  stratautl wal check --data-dir /var/lib/etcd/default";
   SetRun(command, target, CheckWal);
