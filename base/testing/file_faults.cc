@@ -151,6 +151,14 @@ StatusOr<DirectoryImage> TakeImage(Env* env, const std::string& directory) {
   return image;
 }
 
+Status RestoreImage(Env* env, const DirectoryImage& image) {
+  for (const auto& [path, file] : image) {
+    RETURN_IF_ERROR(env->MakeDirs(DirName(path)));
+    RETURN_IF_ERROR(WriteImage(env, path, file));
+  }
+  return Status::Ok();
+}
+
 std::string_view FileFaultName(FileFaultKind kind) {
   switch (kind) {
     case FileFaultKind::kFlippedBit:

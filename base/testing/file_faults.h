@@ -38,6 +38,8 @@ using DirectoryImage = std::map<std::string, FileImage>;
 // Reads all files below `directory`. A file that is being written may be read
 // in a state that it never had.
 StatusOr<DirectoryImage> TakeImage(Env* env, const std::string& directory);
+// Durably writes the files, and their directories. Other files stay.
+Status RestoreImage(Env* env, const DirectoryImage& image);
 
 enum class FileFaultKind {
   kFlippedBit,
