@@ -13,6 +13,8 @@
 
 #include "base/random.h"
 #include "base/testing/fake_env.h"
+#include "base/testing/file_faults.h"
+#include "base/testing/sim_loop.h"
 #include "engine/backends/leveldb_backend.h"
 #include "engine/testing/backend_model.h"
 #include "tests/plants/planted.h"
@@ -398,6 +400,86 @@ TEST(LeveldbDamageTest, AMissingFileIsNamed) {
     EXPECT_EQ(opened.status().code(), Code::kDataLoss) << opened.ToString();
     EXPECT_NE(opened.ToString().find(kPath), std::string::npos);
   }
+}
+
+// A directory whose manifest needs two logs, because the process was killed
+// before the older one had become a table.
+class LeveldbGapTest : public testing::Test {
+ protected:
+  LeveldbGapTest() {
+    FakeEnv running(SmallDisk());
+    SimWorld world;
+    const std::unique_ptr<SimLoop> compactor = world.NewLoop("compactor");
+    LeveldbOptions options = kSmall;
+    options.compactor = compactor.get();
+    const auto backend = Open(&running, options).value();
+    const auto fill_a_log = [&] {
+      const std::vector<std::string> logs = Named(&running, ".log");
+      for (int i = 0; Named(&running, ".log") == logs; ++i) {
+        Batch batch;
+        batch.Put(Table::kKey, std::to_string(i), std::string(9000, 'v'));
+        CHECK_OK(backend->Write(batch));
+        CHECK_OK(backend->Sync());
+        older_.push_back(TakeImage(&running, kPath).value());
+      }
+    };
+    fill_a_log();
+    world.RunUntilIdle();
+    fill_a_log();
+    env_ = running.AfterPowerLoss(PowerLoss::Everything());
+    world.RunUntilIdle();
+  }
+
+  static std::vector<std::string> Named(FakeEnv* env, std::string_view part) {
+    std::vector<std::string> names = FilesOf(env);
+    std::erase_if(names, [&](const auto& one) { return !one.contains(part); });
+    return names;
+  }
+
+  // Applies faults of one kind to the first file with `part` in its name.
+  void ExpectRefused(std::string_view part, FileFaultKind kind) {
+    const std::string path = JoinPath(kPath, Named(env_.get(), part).at(0));
+    const DirectoryImage healthy = TakeImage(env_.get(), kPath).value();
+    Random random(1);
+    for (int i = 0; i < 10; ++i) {
+      const FileFault fault =
+          ChooseFileFault(healthy, older_, path, kind, &random).value();
+      if (fault.after && fault.after->used == fault.before.used) continue;
+      const auto env = env_->AfterPowerLoss(PowerLoss::Everything());
+      CHECK_OK(ApplyFileFault(env.get(), fault));
+      const DirectoryImage damaged = TakeImage(env.get(), kPath).value();
+      const Status opened = Open(env.get()).status();
+      EXPECT_EQ(opened.code(), Code::kDataLoss) << fault.description;
+      EXPECT_TRUE(opened.ToString().contains(path)) << opened;
+      EXPECT_TRUE(TakeImage(env.get(), kPath).value() == damaged);
+    }
+  }
+
+  std::unique_ptr<FakeEnv> env_;
+  std::vector<DirectoryImage> older_;
+};
+
+TEST_F(LeveldbGapTest, TheOlderLogMustBeComplete) {
+  ASSERT_EQ(Named(env_.get(), ".log").size(), 2u);
+  ExpectRefused(".log", FileFaultKind::kDeletion);
+  ExpectRefused(".log", FileFaultKind::kOlderCopy);
+  ExpectRefused(".log", FileFaultKind::kCut);
+  EXPECT_EQ(Open(env_.get()).status(), Status::Ok());
+}
+
+TEST_F(LeveldbGapTest, TheManifestMustBeCurrent) {
+  ExpectRefused("MANIFEST", FileFaultKind::kOlderCopy);
+  ExpectRefused("MANIFEST", FileFaultKind::kCut);
+  ExpectRefused("MANIFEST", FileFaultKind::kZeroedSector);
+}
+
+TEST_F(LeveldbGapTest, ADamagedFooterIsNamed) {
+  const std::string path = JoinPath(kPath, Named(env_.get(), ".ldb").at(0));
+  env_->FlipBit(path, SizeOf(env_.get(), path) - 1, 0);
+  const auto backend = Open(env_.get());
+  const std::string fault =
+      backend.ok() ? ReadModel(backend->get()).ToString() : backend.ToString();
+  EXPECT_TRUE(fault.contains(path)) << fault;
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <leveldb/slice.h>
 
 #include <algorithm>
+#include <charconv>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -24,6 +25,10 @@ constexpr size_t kBufferBytes = 64 << 10;
 constexpr uint64_t kReserveStep = 1 << 20;
 // Behind each block of a table: its type and checksum.
 constexpr size_t kBlockTrailer = 5;
+// The last bytes of a table.
+constexpr std::string_view kTableMagic = "\x57\xfb\x80\x8b\x24\x75\x47\xdb";
+// A log's record begins with its first sequence number, and how many it takes.
+constexpr size_t kBatchHeader = sizeof(uint64_t) + sizeof(uint32_t);
 
 bool IsLog(std::string_view name) { return name.ends_with(kLog); }
 bool IsManifest(std::string_view name) { return name.starts_with(kManifest); }
@@ -31,6 +36,19 @@ bool IsTable(std::string_view name) { return name.ends_with(kTable); }
 
 std::string BaseName(const std::string& path) {
   return path.substr(path.rfind('/') + 1);
+}
+
+std::string LogName(uint64_t number) {
+  std::string digits = std::to_string(number);
+  if (digits.size() < 6) digits.insert(0, 6 - digits.size(), '0');
+  return digits + std::string(kLog);
+}
+
+// 0 if the name does not begin with a number.
+uint64_t NumberOfLog(std::string_view name) {
+  uint64_t number = 0;
+  std::from_chars(name.data(), name.data() + name.size(), number);
+  return number;
 }
 
 Status TornError(const File& file, uint64_t offset, std::string_view what) {
@@ -84,6 +102,9 @@ class LeveldbEnv::TableFile : public leveldb::RandomAccessFile {
     const bool footer = offset + bytes == size_;
     if (!footer && !IsSound(std::string_view(data, bytes))) {
       return Bad(offset, "block checksum mismatch");
+    }
+    if (footer && !std::string_view(data, bytes).ends_with(kTableMagic)) {
+      return Bad(offset, "invalid footer");
     }
     *result = leveldb::Slice(data, bytes);
     return leveldb::Status::OK();
@@ -251,7 +272,14 @@ strata::Status LeveldbEnv::MeasureLogs() {
   for (const std::string& name : Names(kLog, true)) {
     ASSIGN_OR_RETURN(
         auto file, env_->Open(JoinPath(directory_, name), OpenMode::kReadOnly));
-    ASSIGN_OR_RETURN(const LeveldbLogExtent extent, MeasureLeveldbLog(*file));
+    const auto note = [&](std::string_view batch) {
+      if (batch.size() < kBatchHeader) return;  // LevelDB reports it
+      const uint64_t begin = LoadLittle64(batch.data());
+      sequences_.try_emplace(NumberOfLog(name), begin).first->second.end =
+          begin + LoadLittle32(batch.data() + sizeof begin);
+    };
+    ASSIGN_OR_RETURN(const LeveldbLogExtent extent,
+                     MeasureLeveldbLog(*file, note));
     if (extent.records > 0 && !torn.ok()) return torn;
     if (extent.torn) {
       torn = TornError(*file, extent.sound_bytes,
@@ -272,20 +300,46 @@ StatusOr<uint64_t> LeveldbEnv::SoundBytes(const std::string& name,
     return found->second.sound_bytes;
   }
   if (!IsManifest(name)) return file.Size();
-  uint64_t log = 0;
+  std::optional<uint64_t> log;
   ASSIGN_OR_RETURN(const LeveldbLogExtent extent,
                    MeasureLeveldbLog(file, [&log](std::string_view record) {
-                     log = LogNumberOfManifestEdit(record).value_or(log);
+                     if (auto named = LogNumberOfManifestEdit(record))
+                       log = named;
                    }));
   if (extent.sound_after > 0) {
     return TornError(file, extent.sound_bytes,
                      "damaged record, followed by valid records");
   }
-  if (extent.torn && log > 0 && !HasLog(log)) {
-    return TornError(file, extent.sound_bytes,
-                     "damaged record, and missing log " + std::to_string(log));
+  // A manifest names a log, durably, before it becomes the current one.
+  if (!log.has_value()) {
+    return TornError(file, extent.sound_bytes, "damaged or missing record");
   }
+  if (extent.torn && *log > 0 && !HasLog(*log)) {
+    return TornError(file, extent.sound_bytes,
+                     "damaged record, and missing log " + std::to_string(*log));
+  }
+  RETURN_IF_ERROR(CheckLogsContinue(file, *log));
   return extent.sound_bytes;
+}
+
+// LevelDB replays whichever logs it finds from number `first` on. A log gets
+// its first record only when the one before it is complete and synced, or when
+// the manifest no longer needs that one.
+strata::Status LeveldbEnv::CheckLogsContinue(const File& manifest,
+                                             uint64_t first) const {
+  auto log = sequences_.lower_bound(first);
+  if (log == sequences_.end()) return strata::Status::Ok();
+  if (log->first != first) {
+    return DataLossError(manifest.path() + " needs " + PathOf(LogName(first)) +
+                         ", which is missing or empty, but " +
+                         LogName(log->first) + " has later records");
+  }
+  for (auto next = std::next(log); next != sequences_.end(); log = next++) {
+    if (log->second.end == next->second.begin) continue;
+    return DataLossError(PathOf(LogName(log->first)) + " does not end where " +
+                         LogName(next->first) + " begins");
+  }
+  return strata::Status::Ok();
 }
 
 strata::Status LeveldbEnv::CheckLog(const std::string& name) const {
@@ -301,9 +355,7 @@ strata::Status LeveldbEnv::CheckLog(const std::string& name) const {
 }
 
 bool LeveldbEnv::HasLog(uint64_t number) const {
-  std::string digits = std::to_string(number);
-  if (digits.size() < 6) digits.insert(0, 6 - digits.size(), '0');
-  return env_->Exists(JoinPath(directory_, digits + std::string(kLog)));
+  return env_->Exists(PathOf(LogName(number)));
 }
 
 // --- called by the writer ---

@@ -34,6 +34,8 @@ Status FromLeveldb(const leveldb::Status& status);
 //   so that no name is lost.
 // - Logs and the manifest are read up to their last sound record: behind a torn
 //   one there may be sound ones that never were part of a state.
+// - A gap between the manifest and the logs is damage. LevelDB would apply the
+//   later batches without those before them.
 // - Each block of a table is checked when it is read, and a bad one named by
 //   file and offset.
 //
@@ -123,6 +125,7 @@ class LeveldbEnv : public leveldb::Env {
   strata::Status CheckNames(const std::vector<std::string>& names);
   strata::Status MeasureLogs();
   StatusOr<uint64_t> SoundBytes(const std::string& name, const File& file);
+  strata::Status CheckLogsContinue(const File& manifest, uint64_t first) const;
   bool HasLog(uint64_t number) const;
   std::vector<std::string> Names(std::string_view kind, bool also_open) const;
 
@@ -131,6 +134,13 @@ class LeveldbEnv : public leveldb::Env {
   const LeveldbOptions options_;
   std::unique_ptr<File> lock_;
   std::map<std::string, LeveldbLogExtent> extents_;  // of logs, at Prepare
+  // The sequence numbers in a log: from `begin` to before `end`.
+  struct Sequences {
+    uint64_t begin = 0;
+    uint64_t end = 0;
+  };
+  // Of the logs that had records at Prepare, by their numbers.
+  std::map<uint64_t, Sequences> sequences_;
   std::atomic<uint64_t> file_bytes_{0};
   std::atomic<bool> damaged_{false};
 
