@@ -1,6 +1,7 @@
 #include "raft/group/directory.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -52,6 +53,12 @@ StatusOr<Identity> ReadIdentity(Env* env, const std::string& path) {
 Status CheckNotForeign(Env* env, const std::string& path) {
   if (!env->Exists(path) || env->Exists(JoinPath(path, layout::kIdentity)))
     return Status::Ok();
+  // A member makes its identity durable before it creates its log.
+  if (env->Exists(JoinPath(path, layout::kLock)) &&
+      Wal::Exists(env, JoinPath(path, layout::kWal))) {
+    return DataLossError(JoinPath(path, layout::kIdentity) +
+                         " is missing, but the directory has a member's log");
+  }
   ASSIGN_OR_RETURN(const std::vector<std::string> names, env->List(path));
   for (const std::string& name : names) {
     if (name == "lost+found" || name.starts_with(layout::kIdentity)) continue;
@@ -64,6 +71,29 @@ Status CheckNotForeign(Env* env, const std::string& path) {
         .WithReason(Reason::kDirectoryNotEmpty);
   }
   return Status::Ok();
+}
+
+// Fails if the log has been used, although the identity has no group. The first
+// term has no election and no leader, so any vote, and any entry from a leader,
+// comes with a later one. Changes nothing.
+Status CheckLogUnused(const GroupDirectory& dir, Logger* logger) {
+  const std::string path = JoinPath(dir.path, layout::kWal);
+  if (!Wal::Exists(dir.env, path)) return Status::Ok();
+  std::optional<Term> term;
+  const WalOptions only_read = {.accept = [&term](const WalContent& content) {
+    term = content.hard_state.term;
+    return Status(Code::kCanceled, "the log is only read");
+  }};
+  WalSnapshot start;
+  WalContent content;
+  const auto opened = wal::OpenAtNewestSnapshot(dir.env, path, only_read,
+                                                logger, &start, &content);
+  if (!term.has_value()) return opened.status();
+  if (*term <= Term(1)) return Status::Ok();
+  return DataLossError(JoinPath(dir.path, layout::kIdentity) +
+                       " is an old copy: it names no group, but the log in " +
+                       path + " has reached term " +
+                       std::to_string(term->value()));
 }
 
 // Creates the log of a new member. All founders (the group's initial members)
@@ -123,8 +153,10 @@ Status OpenLog(GroupDirectory* dir, const RaftGroupOptions& options,
   // A member that has no group yet has neither voted nor acknowledged an entry.
   // So its log can be recreated, which lets a user correct the options after a
   // failed start.
-  if (dir->identity.group == 0)
+  if (dir->identity.group == 0) {
+    RETURN_IF_ERROR(CheckLogUnused(*dir, options.logger));
     RETURN_IF_ERROR(CreateLog(*dir, options, wal_options));
+  }
   const std::string path = JoinPath(dir->path, layout::kWal);
   if (!Wal::Exists(dir->env, path)) {
     return DataLossError(path +
