@@ -179,8 +179,9 @@ StatusOr<std::optional<UnsyncedLog>> ReadUnsyncedLog(
   size_t next = names.size();
   while (next > 0 && names[next - 1].first_index > applied + 1) --next;
   if (next == 0) {
-    return DataLossError(directory + ": no log segment continues entry " +
-                         std::to_string(applied.value()) + " of the database");
+    return NotFoundError(directory + ": no log segment continues entry " +
+                         std::to_string(applied.value()))
+        .WithReason(Reason::kLogSegmentMissing);
   }
   Salvage salvage(std::move(marker), applied);
   for (--next;; ++next) {

@@ -15,6 +15,7 @@
 #include "server/directory/check_log.h"
 #include "server/directory/first_log.h"
 #include "server/directory/identity.h"
+#include "server/directory/missing_segment.h"
 #include "server/directory/stored_cluster.h"
 #include "server/layout.h"
 #include "wal/unsynced_log.h"
@@ -387,7 +388,8 @@ Status OpenLog(const NodeOptions& options, const NodeDeps& world,
     return CheckLog(options, world, log, dir, &departure);
   };
   WalContent content;
-  RETURN_IF_ERROR(OpenWal(options, world, paths, wal, dir, &content));
+  const Status opened = OpenWal(options, world, paths, wal, dir, &content);
+  RETURN_IF_ERROR(ExplainMissingStart(opened, world.env, paths.wal));
   dir->hard_state = content.hard_state;
   dir->had_torn_end = content.ends_at_cut;
   dir->entries = std::move(content.entries);
@@ -457,7 +459,8 @@ Status RebuildUnsyncedLog(const NodeDeps& world, const DataPaths& paths,
 // That is enough after a crash of the process.
 Status OpenUnsyncedLog(const NodeOptions& options, const NodeDeps& world,
                        const DataPaths& paths, DataDir* dir) {
-  Status rebuilt = RebuildUnsyncedLog(world, paths, *dir);
+  Status rebuilt = ExplainLateLog(RebuildUnsyncedLog(world, paths, *dir),
+                                  paths.database, dir->applied);
   if (rebuilt.code() != Code::kResourceExhausted) RETURN_IF_ERROR(rebuilt);
   RETURN_IF_ERROR(wal::SyncSegments(world.env, paths.wal));
   Status opened = OpenLog(options, world, paths, /*just_created=*/false, dir);

@@ -1,5 +1,6 @@
 #include "server/directory/read_only_store.h"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstddef>
@@ -18,9 +19,12 @@
 #include "server/auth/simple_tokens.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/first_log.h"
+#include "server/directory/missing_segment.h"
 #include "server/directory/stored_cluster.h"
 #include "server/state/applier.h"
 #include "server/state/command.h"
+#include "wal/reader.h"
+#include "wal/synced_file.h"
 #include "wal/unsynced_log.h"
 
 namespace strata::server {
@@ -65,17 +69,47 @@ bool HasOnlyDatabase(const ReadOnlyOptions& options, const DataPaths& paths) {
   return options.is_file || options.env->Exists(paths.shared);
 }
 
+// Whether the log records a term after the first. Stops at damage.
+bool HasLaterTerm(Env* env, const std::string& directory) {
+  const StatusOr<wal::LogFiles> files = wal::ListLog(env, directory);
+  if (!files.ok() || files->names.empty()) return false;
+  wal::WalReader reader(files->With(wal::NewestRun(files->names)));
+  while (reader.Next()) {
+    if (reader.record().type != wal::RecordType::kState) continue;
+    const auto state = raft::DecodeHardState(reader.record().data);
+    if (state.ok() && state->term > Term(1)) return true;
+  }
+  return false;
+}
+
+// The log is created before the database, so a store that is being created has
+// none either. But such a store has no snapshot, and is still in its first
+// term.
+Status MissingDatabaseError(Env* env, const DataPaths& paths,
+                            const std::vector<std::string>& snap_names) {
+  const bool has_snapshot = std::ranges::any_of(
+      snap_names, [](const auto& name) { return name.ends_with(".snap"); });
+  const bool is_used = has_snapshot || HasLaterTerm(env, paths.wal);
+  // The writer may have created the database while the log was read.
+  if (!is_used || env->Exists(paths.database)) {
+    return NotFoundError(paths.database + " does not exist");
+  }
+  return DataLossError(paths.database +
+                       " is missing, but the store has been used");
+}
+
 Status CheckLayout(const ReadOnlyOptions& options) {
   if (options.is_file) return Status::Ok();
   const DataPaths paths = PathsOf(options);
   // Unlike FindBackend, reports a directory that may not be read.
-  if (const auto names = options.env->List(paths.snap); !names.ok()) {
+  const auto names = options.env->List(paths.snap);
+  if (!names.ok()) {
     return names.status().WithContext(options.data_dir +
                                       " is not a readable data directory");
   }
   ASSIGN_OR_RETURN(const std::optional<BackendKind> kind,
                    engine::FindBackend(options.env, paths.snap));
-  if (!kind) return NotFoundError(paths.database + " does not exist");
+  if (!kind) return MissingDatabaseError(options.env, paths, *names);
   if (*kind != BackendKind::kBtree) {
     return FailedPreconditionError(
         options.data_dir +
@@ -84,6 +118,10 @@ Status CheckLayout(const ReadOnlyOptions& options) {
   }
   if (Wal::Exists(options.env, paths.wal) || HasOnlyDatabase(options, paths))
     return Status::Ok();
+  if (options.env->Exists(JoinPath(paths.wal, wal::kSyncedFile))) {
+    return DataLossError(paths.wal + " has lost all its segments")
+        .WithReason(Reason::kLogSegmentMissing);
+  }
   return NotFoundError(
       paths.wal +
       " has no log; if the member uses --wal-dir, pass that flag to "
@@ -235,7 +273,8 @@ StatusOr<ReadOnlyStore::Files> ReadOnlyStore::ReadFiles(
   if (!log.ok() && !knows_readers && !last.has_value()) {
     log = ReadIfUnsynced(options.env, paths, applied, log.status());
   }
-  ASSIGN_OR_RETURN(files.log, std::move(log));
+  if (!log.ok()) return ExplainLateLog(log.status(), paths.database, applied);
+  files.log = *std::move(log);
   if (files.log.end.has_writer && !knows_readers) {
     return FailedPreconditionError(
         options.data_dir +
