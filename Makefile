@@ -147,7 +147,7 @@ soak: setup ## Property tests, model tests and simulators on fresh seeds: MINUTE
 	@$(BAZEL) build $(CALM) $(FLAGS) //engine/btree:btree_test //engine:index_file_test \
 	  //engine:store_model_test //tests/api:api_test //tests/archive:model_test \
 	  //raft:random_test //tests/group:simulation_test //tests/sim //tests/sim:client_test \
-	  //tests/whole //tests/whole:processes_test
+	  //tests/faults:sweep_test //tests/whole //tests/whole:processes_test
 	@python3 tools/soak.py '$(MINUTES)'
 
 test-arm64: setup ## The engine, the log and the programs for arm64, under qemu-user.

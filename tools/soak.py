@@ -24,6 +24,7 @@ SUITES = {
     "raft": "bazel-bin/raft/random_test --first={seed} --seeds=400 --gtest_filter='*InvariantsHold*'",
     "client": "SEED={seed} SEEDS=5 bazel-bin/tests/sim/client_test --gtest_filter='*OnceAndInOrder'",
     "group": "SEED={seed} SEEDS=100 bazel-bin/tests/group/simulation_test --gtest_filter='*InOneOrder'",
+    "file faults": "SEED={seed} SEEDS=2 bazel-bin/tests/faults/sweep_test",
     "whole store": "bazel-bin/tests/whole/whole embedded --first={seed} --seeds=100",
     "whole cluster": "bazel-bin/tests/whole/whole cluster --first={seed} --seeds=40",
     **{f"processes, {site}": f"{PROCESSES} {site} --first={{seed}}" for site in ("archive", "standby", "postgres")},
