@@ -1,18 +1,21 @@
 // A state machine that is not the store, under the simulator's faults. SEED and
 // SEEDS in the environment choose other runs than CI's.
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <cstdlib>
 #include <deque>
 #include <iostream>
+#include <span>
 #include <sstream>
 
 #include "base/check.h"
 #include "base/testing/recording_logger.h"
 #include "tests/group/simulated_host.h"
 #include "tests/plants/planted.h"
+#include "tests/sim/stopped_disk.h"
 
 namespace strata::sim {
 namespace {
@@ -24,7 +27,8 @@ using std::chrono::seconds;
 class GroupRun {
  public:
   explicit GroupRun(uint64_t seed)
-      : random_(seed),
+      : damages_files_(seed % 4 == 0),
+        random_(seed),
         world_({.shuffle = true, .random_seed = seed}),
         network_(&world_, seed) {
     const size_t size = random_.OneIn(4) ? 5 : 3;
@@ -43,15 +47,10 @@ class GroupRun {
       for (uint64_t i = random_.Below(4); i > 0; --i) Request(AnyHost());
       if (random_.OneIn(25)) Strike(AnyHost());
       if (random_.OneIn(120)) Heal();
+      if (damages_files_ && random_.OneIn(500)) DamageBareMajority(seconds(5));
       Supervise();
     }
-    Heal();
-    network_.SetFaults({});
-    for (int step = 0; !HasConverged() && truth_.violation.empty(); ++step) {
-      if (step == 1000) truth_.Violate("no recovery:" + Describe());
-      world_.RunFor(milliseconds(100));
-      Supervise();
-    }
+    Converge();
     if (truth_.acknowledged == 0) truth_.Violate("nothing was acknowledged");
     if (truth_.violation.empty()) RestartSoleSurvivor();
     return truth_.violation;
@@ -61,17 +60,14 @@ class GroupRun {
   // commands than the leader can queue for applying. No faults are injected.
   // Returns the number of Raft terms that have passed.
   uint64_t SlowDownLeader() {
-    network_.SetFaults({});
+    StartAll();
     GroupHost* const host = current_[0];
-    for (GroupHost* const each : current_)
-      CHECK_OK(each->Start(random_.Next()));
-    world_.RunFor(seconds(5));
     host->member()->TransferLeadership(host->name(), [](auto) {});
     world_.RunFor(seconds(5));
     const uint64_t term = host->member()->GetStatus().term;
     host->Delay(/*which=*/1, seconds(10));
     for (int i = 0; i < 24; ++i) {
-      CHECK_OK(Propose(host, /*padding=*/1 << 20));
+      CHECK_OK(Propose(host, /*padding=*/std::string(1 << 20, ' ')));
       ++host->unanswered;
       world_.RunFor(milliseconds(200));
     }
@@ -79,6 +75,59 @@ class GroupRun {
     return host->member()->GetStatus().term - term;
   }
 
+  // Damages one file, with no other faults. Returns the first violation, or "".
+  std::string RunWithOneDamagedFile() {
+    StartAll();
+    // This is longer than a member with a torn end withholds its vote.
+    const std::string fault = DamageBareMajority(seconds(40));
+    Converge();
+    return truth_.violation.empty() ? "" : fault + "; then " + truth_.violation;
+  }
+
+  // Commits commands on a bare majority, and then replaces the whole directory
+  // of its first member with an older copy, which no member can detect. Returns
+  // another member of that majority, after it has met the others' leader.
+  GroupHost* RollBackBareMajority() {
+    StartAll();
+    GroupHost* const victim = current_.front();
+    GroupHost* const holder = current_[1];
+    const DirectoryImage copy = TakeImage(victim->disk(), "data").value();
+    for (GroupHost* const host : Minority())
+      host->Crash(PowerLoss::Everything());
+    world_.RunFor(seconds(5));
+    for (int i = 0; i < 10; ++i) Request(holder);
+    world_.RunFor(seconds(2));
+    for (GroupHost* const host : current_) host->Crash(PowerLoss::Everything());
+    victim->LoseDirectory(/*joins=*/false);
+    WriteFiles(victim->disk(), copy);
+    CHECK_OK(victim->Start(random_.Next()));
+    for (GroupHost* const host : Minority())
+      CHECK_OK(host->Start(random_.Next()));
+    world_.RunFor(seconds(10));
+    CHECK_OK(holder->Start(random_.Next()));
+    world_.RunFor(seconds(5));
+    return holder;
+  }
+
+  // All members lose power in the middle of a write, and all but `missing` of
+  // them start again. Returns how long they take to elect a leader.
+  Duration ElectWithTornEnds(size_t missing) {
+    StartAll();
+    for (GroupHost* const host : current_) {
+      host->Crash(PowerLoss::Everything());
+      TearLog(host->disk(), "data");
+    }
+    world_.RunFor(seconds(1));  // the old leader's messages get lost
+    for (GroupHost* const host : std::span(current_).subspan(missing))
+      CHECK_OK(host->Start(random_.Next()));
+    const Time start = world_.Now();
+    world_.RunUntil([this] { return HasLeader(current_.back()); }, seconds(60));
+    return world_.Now() - start;
+  }
+
+  size_t size() const { return current_.size(); }
+  const RecordingLogger& logger() const { return logger_; }
+  uint64_t refusals() const { return refusals_; }
   const GroupTruth& truth() const { return truth_; }
   uint64_t snapshots_sent() const { return network_.snapshots(); }
   uint64_t replacements() const { return replacements_; }
@@ -106,6 +155,30 @@ class GroupRun {
   }
   GroupHost* AnyHost() { return current_[random_.Below(current_.size())]; }
 
+  static bool HasLeader(const GroupHost* host) {
+    return host->member() != nullptr &&
+           !host->member()->GetStatus().leader.empty();
+  }
+  std::span<GroupHost* const> Minority() const {
+    return std::span(current_).last((current_.size() - 1) / 2);
+  }
+
+  void StartAll() {
+    network_.SetFaults({});
+    for (GroupHost* const host : current_)
+      CHECK_OK(host->Start(random_.Next()));
+    world_.RunFor(seconds(5));
+  }
+  void Converge() {
+    Heal();
+    network_.SetFaults({});
+    for (int step = 0; !HasConverged() && truth_.violation.empty(); ++step) {
+      if (step == 1000) truth_.Violate("no recovery:" + Describe());
+      world_.RunFor(milliseconds(100));
+      Supervise();
+    }
+  }
+
   void Request(GroupHost* host) {
     if (host->member() == nullptr) return;
     const Status status = random_.OneIn(4) ? Read(host) : Propose(host);
@@ -120,7 +193,7 @@ class GroupRun {
         },
         /*counted=*/true);
   }
-  Status Propose(GroupHost* host, size_t padding = 0) {
+  Status Propose(GroupHost* host, const std::string& padding = "") {
     const uint64_t command = ++last_command_;
     const auto done = [this, host,
                        command](const StatusOr<std::string>& result) {
@@ -136,9 +209,8 @@ class GroupRun {
           truth_.Violate("an applied command is refused: " + result.ToString());
       }
     };
-    return host->member()->Propose(
-        std::to_string(command) + std::string(padding, ' '), done,
-        /*counted=*/true);
+    return host->member()->Propose(std::to_string(command) + padding, done,
+                                   /*counted=*/true);
   }
 
   void Strike(GroupHost* host) {
@@ -155,9 +227,7 @@ class GroupRun {
       case 4:
         return network_.Cut(host->id(), other);
       case 5:
-        for (const GroupHost* const peer : current_)
-          network_.Cut({{host->id(), peer->id()}, {peer->id(), host->id()}});
-        return;
+        return Isolate(host);
       case 6:
         return network_.Hold(host->id(), other);
       case 7:
@@ -169,6 +239,69 @@ class GroupRun {
         host->member()->TransferLeadership(AnyHost()->name(), [](auto) {});
     }
   }
+  void Isolate(const GroupHost* host) {
+    for (const GroupHost* const peer : current_)
+      network_.Cut({{host->id(), peer->id()}, {peer->id(), host->id()}});
+  }
+  void Kill(GroupHost* host) {
+    host->Crash(host->disk()->powered_off() ? PowerLoss::Random(random_.Next())
+                                            : PowerLoss::Everything());
+  }
+
+  // Commits commands while a minority lags, kills the majority, and damages one
+  // file of one of its members. That victim and the minority then get
+  // `patience` to elect a leader. A victim that refuses to start gets its file
+  // back. Supervise starts the others. Returns a description of the fault.
+  std::string DamageBareMajority(Duration patience) {
+    if (leaving_ != nullptr) return "";
+    Heal();
+    std::ranges::rotate(current_, current_.begin() + random_.Below(size()));
+    GroupHost* const victim = current_.front();
+    std::vector<DirectoryImage> images;
+    WriteLikeALog(victim, &images);
+    for (GroupHost* const host : Minority())
+      random_.OneIn(2) ? Kill(host) : Isolate(host);
+    world_.RunFor(seconds(3));
+    WriteLikeALog(victim, &images);
+    // An idle member has logged its commit index.
+    if (random_.OneIn(2)) world_.RunFor(seconds(1));
+    if (victim->member() == nullptr || victim->disk()->powered_off()) return "";
+    for (GroupHost* const host : current_) {
+      if (!std::ranges::contains(Minority(), host)) Kill(host);
+    }
+    const FileFault fault =
+        DamageOneFile(victim->disk(), "data", images, &random_);
+    const bool refuses = !victim->Start(random_.Next()).ok();
+    if (refuses) Kill(victim);
+    network_.Heal();
+    for (GroupHost* const host : Minority()) {
+      // Supervise judges a start that fails again.
+      if (host->member() == nullptr && !host->Start(random_.Next()).ok())
+        Kill(host);
+    }
+    world_.RunUntil([&] { return HasLeader(victim); }, patience);
+    for (int i = 0; i < 10; ++i) Request(current_.back());
+    world_.RunFor(seconds(1));
+    if (refuses) {
+      ++refusals_;
+      CHECK_OK(UndoFileFault(victim->disk(), fault));
+    }
+    return victim->name() + ": " + fault.description;
+  }
+  // Proposes commands with sectors of zeros and pieces of the member's log, and
+  // adds some copies of its directory to *images.
+  void WriteLikeALog(GroupHost* host, std::vector<DirectoryImage>* images) {
+    const uint64_t commands = random_.Between(1, 40);
+    for (uint64_t i = 0; i < commands; ++i) {
+      if (host->member() == nullptr || host->disk()->powered_off()) return;
+      if (i % 8 == 0)
+        images->push_back(TakeImage(host->disk(), "data").value());
+      if (Propose(host, " " + ValueLikeALog(images->back(), &random_)).ok())
+        ++host->unanswered;
+      world_.RunFor(milliseconds(random_.Between(5, 50)));
+    }
+  }
+
   // Begins to replace the member on `host`. The old member keeps running, often
   // with an empty directory.
   void Replace(GroupHost* host) {
@@ -252,8 +385,7 @@ class GroupRun {
   bool HasConverged() const {
     return leaving_ == nullptr &&
            std::ranges::all_of(current_, [this](const GroupHost* host) {
-             return host->member() != nullptr && host->unanswered == 0 &&
-                    !host->member()->GetStatus().leader.empty() &&
+             return HasLeader(host) && host->unanswered == 0 &&
                     host->ledger().size() == truth_.order.size();
            });
   }
@@ -274,10 +406,11 @@ class GroupRun {
     return text.str();
   }
 
+  const bool damages_files_;  // not drawn, so that old seeds keep their runs
   Random random_;
   SimWorld world_;
   Network network_;
-  RecordingLogger logger_{LogLevel::kError};
+  RecordingLogger logger_{LogLevel::kWarn};
   GroupTruth truth_;
   GroupHost::Handshakes handshakes_;
   std::map<std::string, std::string> peers_;
@@ -287,6 +420,7 @@ class GroupRun {
   GroupHost* coming_ = nullptr;
   uint64_t last_command_ = 0;
   uint64_t replacements_ = 0;
+  uint64_t refusals_ = 0;  // to start with a damaged file
 };
 
 uint64_t Setting(const char* variable, uint64_t otherwise) {
@@ -306,6 +440,48 @@ TEST(GroupSimulationTest, EachCommandIsAppliedOnceAndInOneOrder) {
   }
   EXPECT_GT(snapshots, 0u);
   EXPECT_GT(replacements, 0u);
+}
+
+TEST(GroupSimulationTest, OneDamagedFileLosesNoAcknowledgedCommand) {
+  const uint64_t first = Setting("SEED", 1);
+  const uint64_t seeds = Setting("SEEDS", 120);
+  uint64_t refusals = 0;
+  for (uint64_t seed = first; seed < first + seeds; ++seed) {
+    GroupRun run(seed);
+    EXPECT_EQ(run.RunWithOneDamagedFile(), "") << "SEED=" << seed << " SEEDS=1";
+    refusals += run.refusals();
+  }
+  if (seeds < 20) return;
+  EXPECT_GT(refusals, 0u);
+  EXPECT_LT(refusals, seeds);
+}
+
+TEST(GroupSimulationTest, AMemberStopsIfItsLeaderLacksCommittedEntries) {
+  GroupRun run(1);
+  raft::GroupMember* const holder = run.RollBackBareMajority()->member();
+  const Status error = holder->GetStatus().error;
+  EXPECT_EQ(error.code(), Code::kDataLoss);
+  EXPECT_EQ(error.reason(), Reason::kLogContradicted);
+  EXPECT_THAT(error.ToString(),
+              testing::AllOf(testing::HasSubstr("the leader lacks entries"),
+                             testing::HasSubstr("keep this member's directory"),
+                             testing::Not(testing::HasSubstr("remove"))));
+  EXPECT_EQ(holder->ReadBarrier([](auto) {}, /*counted=*/true).reason(),
+            Reason::kLogContradicted);
+}
+
+TEST(GroupSimulationTest, MembersThatAllHaveTornEndsElectALeaderSoon) {
+  for (uint64_t seed = 1; seed <= 20; ++seed)
+    EXPECT_LT(GroupRun(seed).ElectWithTornEnds(/*missing=*/0), seconds(6));
+}
+
+TEST(GroupSimulationTest, MembersWithTornEndsWaitForAMissingOneButNotForever) {
+  GroupRun run(1);
+  const Duration time = run.ElectWithTornEnds(/*missing=*/1);
+  EXPECT_GT(time, seconds(27));  // the clocks differ by up to a tenth
+  EXPECT_LT(time, seconds(38));
+  EXPECT_EQ(run.logger().Count("withholding this member's vote"),
+            static_cast<int64_t>(run.size()) - 1);
 }
 
 // In this run the leader restarts with a state machine that is ahead of its

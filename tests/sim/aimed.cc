@@ -1,4 +1,9 @@
 
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <vector>
+
 #include "tests/sim/nemesis.h"
 
 // Targeted combinations of faults, timed to expose bugs in the protocol or the
@@ -180,6 +185,47 @@ void Nemesis::LoseLeader() {
     Down(leader, /*power_loss=*/true);
     StartLater(leader, Draw(1, 100));
   });
+}
+
+// A minority is partitioned, so each write is stored on a bare majority.
+void Nemesis::LagMinorityLater() {
+  using std::chrono::milliseconds;
+  Later(milliseconds(files_.Between(5000, 15000)), [this] {
+    LagMinorityLater();
+    const size_t size = cluster_->size();
+    const size_t first = files_.Below(size);
+    Member* const victim = &cluster_->member(first);
+    if (size < 3 || !victim->up()) return;
+    const Duration time = milliseconds(files_.Between(500, 4000));
+    std::vector<Member*> lagging;
+    for (size_t i = 1; i <= (size - 1) / 2; ++i) {
+      lagging.push_back(&cluster_->member((first + i) % size));
+      Trace(lagging.back()->options().name + " lags");
+      CutFor(cluster_->AllWays(*lagging.back()), time);
+    }
+    Later(time, [this, victim, older = victim->ImageOfLog(), lagging] {
+      DamageBareMajority(victim, older, lagging);
+    });
+  });
+}
+
+// The victim returns first, and has a quorum with the lagging members.
+void Nemesis::DamageBareMajority(Member* victim, const DirectoryImage& older,
+                                 const std::vector<Member*>& lagging) {
+  using std::chrono::milliseconds;
+  if (!victim->up()) return;
+  ++counts_[static_cast<size_t>(Fault::kBareMajority)];
+  for (size_t i = 0; i < cluster_->size(); ++i) {
+    Member* const member = &cluster_->member(i);
+    if (!member->up() || std::ranges::contains(lagging, member)) continue;
+    Trace("kill " + member->options().name);
+    Down(member, /*power_loss=*/false);
+    StartLater(member,
+               milliseconds(member == victim ? files_.Below(500)
+                                             : files_.Between(3000, 6000)));
+  }
+  const std::string fault = victim->DamageLog(older, &files_);
+  if (!fault.empty()) Trace(victim->options().name + " " + fault);
 }
 
 }  // namespace strata::sim

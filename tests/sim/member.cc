@@ -6,13 +6,16 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "engine/backends/btree_backend.h"
 #include "snapshot/snap_file.h"
+#include "tests/sim/stopped_disk.h"
 
 namespace strata::sim {
 namespace {
 
 constexpr char kDatabase[] = "data/member/snap/db";
+constexpr char kLogDirectory[] = "data/member/wal";
 
 // A byte of a file, 0 if it cannot be read.
 char ByteAt(Env* env, const std::string& path, uint64_t offset) {
@@ -80,6 +83,7 @@ void Member::Wipe() {
   env_ = std::make_unique<FakeEnv>(
       FakeEnvOptions{.file_bytes_max = uint64_t{64} << 20});
   flipped_.reset();
+  log_fault_.reset();
   rot_met_ = false;
   if (std::exchange(has_run_, false)) lost_ids_.insert(id_);
   progress_.set_rejoining(options_.auto_rejoin);
@@ -145,6 +149,19 @@ bool Member::RotOpenDatabase(Random* random) {
       random->OneIn(2) ? OffsetOfAValue(random) : AnyOffset(kDatabase, random);
   if (offset) Flip(kDatabase, *offset, random);
   return offset.has_value();
+}
+
+DirectoryImage Member::ImageOfLog() {
+  StatusOr<DirectoryImage> image = TakeImage(env_.get(), kLogDirectory);
+  return image.ok() ? *std::move(image) : DirectoryImage();
+}
+
+std::string Member::DamageLog(const DirectoryImage& older, Random* random) {
+  if (flipped_ || powered_off()) return "";
+  env_->Crash(PowerLoss::Everything());  // cancels a pending power loss
+  env_->SetCapacity(UINT64_MAX);
+  log_fault_ = DamageOneFile(env_.get(), kLogDirectory, {&older, 1}, random);
+  return log_fault_->description;
 }
 
 void Member::WithoutRot(const std::function<void()>& look) {
@@ -244,6 +261,11 @@ Status Member::Start() {
   }
   if (rot_met_) FlipBack();
   const Status started = StartOnce();
+  if (const auto fault = std::exchange(log_fault_, std::nullopt);
+      fault && !started.ok()) {
+    CHECK_OK(UndoFileFault(env_.get(), *fault));
+    return StartOnce();
+  }
   if (started.ok() || !flipped_ || powered_off()) return started;
   FlipBack();
   return StartOnce();

@@ -11,6 +11,7 @@
 
 #include "base/random.h"
 #include "base/testing/fake_env.h"
+#include "base/testing/file_faults.h"
 #include "server/node/node.h"
 #include "server/rejoin/rejoin.h"
 #include "tests/sim/member_loop.h"
@@ -58,6 +59,12 @@ class Member {
   bool Rot(Random* random);
   // The same for the database of a member that is up; often in a current value.
   bool RotOpenDatabase(Random* random);
+  // Applies one fault to one file of its log, and returns a description. If the
+  // next start fails, the fault is undone, and the start is retried. Returns ""
+  // if the disk has another fault. REQUIRES: it is down, and has a log.
+  std::string DamageLog(const DirectoryImage& older, Random* random);
+  // The files of its log; none if the disk has no power.
+  DirectoryImage ImageOfLog();
   // Calls `look` with the flipped bit temporarily restored.
   void WithoutRot(const std::function<void()>& look);
   // Reverts the flip, unless the member has detected it.
@@ -162,6 +169,7 @@ class Member {
   uint64_t lives_ = 0;
   Status fatal_;
   std::optional<Flipped> flipped_;
+  std::optional<FileFault> log_fault_;  // until the next start
   bool rot_met_ = false;
   bool rot_hidden_ = false;  // in WithoutRot
   uint64_t rots_found_ = 0;

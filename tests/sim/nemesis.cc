@@ -47,7 +47,8 @@ constexpr std::array<std::string_view, kFaults> kNames = {"bad network",
                                                           "crash in rejoin",
                                                           "empty member",
                                                           "all pause",
-                                                          "all disks stall"};
+                                                          "all disks stall",
+                                                          "bare majority"};
 
 }  // namespace
 
@@ -63,7 +64,9 @@ Nemesis::Nemesis(Cluster* cluster, uint64_t seed,
       loop_(cluster->world().NewLoop("nemesis")),
       tables_(seed + 1),
       rot_(seed + 2),
-      stalls_(seed + 3) {
+      stalls_(seed + 3),
+      files_(seed + 4) {
+  damages_logs_ = files_.OneIn(4);
   if (stalls_.OneIn(4)) {
     stalls_all_ = stalls_.OneIn(2) ? Fault::kAllPause : Fault::kAllDisksStall;
   }
@@ -115,6 +118,7 @@ void Nemesis::Allow(const std::function<bool(Fault)>& allows) {
   std::erase_if(chosen_, std::not_fn(allows));
   if (spoils_ && !allows(*spoils_)) spoils_.reset();
   if (stalls_all_ && !allows(*stalls_all_)) stalls_all_.reset();
+  damages_logs_ &= allows(Fault::kBareMajority);
   spares_databases_ |= !allows(Fault::kDatabaseRot);
   spares_indexes_ = !allows(Fault::kIndexRot);
 }
@@ -129,6 +133,7 @@ void Nemesis::Start() {
   if (!chosen_.empty()) Schedule();
   if (rejoins()) StrikeRejoin();
   if (stalls_all_) StallAllLater(*stalls_all_);
+  if (damages_logs_ && !rejoins()) LagMinorityLater();
   for (const Fault fault : {Fault::kIndexRot, Fault::kDatabaseRot}) {
     const bool spared =
         fault == Fault::kIndexRot ? spares_indexes_ : spares_databases_;

@@ -59,8 +59,11 @@ enum class Fault {
   // addition to the other faults.
   kAllPause,       // as when their host takes a snapshot
   kAllDisksStall,  // as when their storage network hangs
+  // One file of a member's log is damaged while a minority lags (aimed.cc).
+  // Some runs without auto_rejoin inject it in addition to the other faults.
+  kBareMajority,
 };
-inline constexpr size_t kFaults = 35;
+inline constexpr size_t kFaults = 36;
 // The number of faults that are scheduled on their own.
 inline constexpr size_t kStrikes = 26;
 std::string_view FaultName(Fault fault);
@@ -117,6 +120,10 @@ class Nemesis {
   void OldLeases();
   void CrashLoop(Member* member);
   void LoseLeader();
+  void LagMinorityLater();
+  // Takes all members but `lagging` down, and damages the log of `victim`.
+  void DamageBareMajority(Member* victim, const DirectoryImage& older,
+                          const std::vector<Member*>& lagging);
   Member* Find(MemberId id);
   Member* AnyUpBut(const Member* member);
   void AddMember();
@@ -154,6 +161,8 @@ class Nemesis {
   Random rot_;  // for the open files
   Random stalls_;
   std::optional<Fault> stalls_all_;
+  Random files_;  // for kBareMajority
+  bool damages_logs_ = false;
   // Until when a member that has raised the CORRUPT alarm keeps running.
   std::map<Member*, Time> damaged_until_;
   double mean_seconds_ = 3;

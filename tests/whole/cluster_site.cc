@@ -59,6 +59,7 @@ Topic TopicOf(Fault fault) {
     case Fault::kGhosts:
       return Topic::kMembership;
     case Fault::kRot:
+    case Fault::kBareMajority:
     case Fault::kIndexRot:
     case Fault::kDatabaseRot:
       return Topic::kBitFlip;
