@@ -460,7 +460,7 @@ TEST(GroupSimulationTest, AMemberStopsIfItsLeaderLacksCommittedEntries) {
   GroupRun run(1);
   raft::GroupMember* const holder = run.RollBackBareMajority()->member();
   const Status error = holder->GetStatus().error;
-  EXPECT_EQ(error.code(), Code::kDataLoss);
+  EXPECT_EQ(error.code(), Code::kFailedPrecondition);
   EXPECT_EQ(error.reason(), Reason::kLogContradicted);
   EXPECT_THAT(error.ToString(),
               testing::AllOf(testing::HasSubstr("the leader lacks entries"),
