@@ -172,10 +172,6 @@ Status OpenLog(GroupDirectory* dir, const RaftGroupOptions& options,
   ASSIGN_OR_RETURN(
       dir->wal, wal::OpenAtNewestSnapshot(dir->env, path, wal_options,
                                           options.logger, &newest, &dir->log));
-  if (dir->log.cut_tail) {
-    options.logger->Warn("cut off the torn end of the log",
-                         {{"where", *dir->log.cut_tail}});
-  }
   // If this folder was lost, the missing snapshot is then reported as damage.
   RETURN_IF_ERROR(dir->env->MakeDirs(dir->SnapPath()));
   return ReadSnapshot(dir, newest);
