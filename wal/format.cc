@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "base/numbers.h"
 #include "base/wire.h"
+#include "wal/short_varint.h"
 
 namespace strata::wal {
 namespace {
@@ -194,6 +195,30 @@ void StoreRecords(std::string_view records, char* out, std::string_view data) {
 bool HasPlaceholder(std::string_view segment, uint64_t offset) {
   const std::string_view head = segment.substr(offset, kPlaceholder.size());
   return head == kPlaceholder || head == kLongPlaceholder;
+}
+
+bool ParseUsualFrame(std::string_view bytes, Frame* frame) {
+  constexpr uint64_t kLeastBytes = 32;  // all loads stay within these
+  if (bytes.size() < kLeastBytes) return false;
+  const uint64_t length = LoadLittle64(bytes.data());
+  const uint64_t body_bytes = length & kLengthMask;
+  const char* const body = bytes.data() + kLengthBytes;
+  uint64_t crc = 0;
+  uint64_t data_bytes = 0;
+  const char* const tag = LoadShortVarint(body + 3, &crc);
+  const char* const data = LoadShortVarint(tag + 1, &data_bytes);
+  frame->bytes = kLengthBytes + body_bytes + PadBytes(body_bytes);
+  if (length != LengthField(body_bytes) || frame->bytes > bytes.size() ||
+      body[0] != kType << 3 || (body[1] & 0x80) != 0 || body[2] != kCrc << 3 ||
+      crc >> 32 != 0 || *tag != (kData << 3 | 2) || data_bytes > body_bytes ||
+      data - body + data_bytes != body_bytes) {
+    return false;
+  }
+  frame->kind = Frame::Kind::kRecord;
+  frame->record = {static_cast<RecordType>(body[1]),
+                   static_cast<uint32_t>(crc),
+                   {data, data_bytes}};
+  return true;
 }
 
 Frame ParseFrame(std::string_view segment, uint64_t offset) {

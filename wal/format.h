@@ -99,6 +99,11 @@ struct Frame {
 // REQUIRES: offset is a multiple of 8
 Frame ParseFrame(std::string_view segment, uint64_t offset);
 
+// Like ParseFrame for the start of `bytes`, but several times as fast. Returns
+// false, and leaves `frame` unspecified, unless that is a whole record with
+// data and without a mark.
+bool ParseUsualFrame(std::string_view bytes, Frame* frame);
+
 // A record's length, type, sync mark and checksum fit into this many bytes.
 inline constexpr uint64_t kRecordHeadBytes = 24;
 // The checksum in the record that `head` begins with; the rest may be missing

@@ -111,14 +111,21 @@ Status WalReader::ParseWholeFrame() {
   return Status::Ok();
 }
 
-bool WalReader::Next() {
+[[gnu::flatten]] bool WalReader::Next() {
   offset_ += frame_.bytes;
-  frame_ = ParseFrame(window_, offset_ - window_offset_);
-  return frame_.kind == Frame::Kind::kRecord ? Accept() : NextSlowly();
+  const uint64_t at = offset_ - window_offset_;
+  if (at < window_.size() && ParseUsualFrame(window_.substr(at), &frame_) &&
+      frame_.record.type == RecordType::kEntry && offset_ != 0 &&
+      frame_.record.crc == crc32c::Extend(*chain_, frame_.record.data))
+      [[likely]] {
+    return Count();
+  }
+  return NextSlowly();
 }
 
-// The window has no whole record at offset_.
-bool WalReader::NextSlowly() {
+[[gnu::noinline]] bool WalReader::NextSlowly() {
+  frame_ = ParseFrame(window_, offset_ - window_offset_);
+  if (frame_.kind == Frame::Kind::kRecord) return Accept();
   frame_ = Frame{};
   while (!stopped_) {
     Status status = entered_ ? Status::Ok() : EnterSegment();
@@ -140,17 +147,22 @@ bool WalReader::NextSlowly() {
   return false;
 }
 
-inline bool WalReader::Accept() {
+bool WalReader::Accept() {
   const Record& record = frame_.record;
-  if (record.type == RecordType::kCrc || offset_ == 0) [[unlikely]] {
+  if (record.type == RecordType::kCrc || offset_ == 0) {
     if (Status status = CheckCrcRecord(); !status.ok()) return Stop(status);
-  } else if (record.crc != crc32c::Extend(*chain_, record.data)) [[unlikely]] {
+  } else if (record.crc != crc32c::Extend(*chain_, record.data)) {
     return Stop(Fault("crc mismatch in a record of type " +
                       std::string(RecordTypeName(record.type))));
   }
-  chain_ = record.crc;
+  return Count();
+}
+
+// Takes note of a record that has been verified.
+bool WalReader::Count() {
+  chain_ = frame_.record.crc;
   ++records_in_segment_;
-  if (offset_ + frame_.bytes == synced_offset_) synced_crc_ = record.crc;
+  if (offset_ + frame_.bytes == synced_offset_) synced_crc_ = chain_;
   return true;
 }
 

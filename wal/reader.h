@@ -78,6 +78,7 @@ class WalReader {
   Status EnterSegment();
   bool NextSlowly();
   bool Accept();
+  bool Count();
   Status ParseWholeFrame();
   Status Load(uint64_t offset, uint64_t bytes);
   Status CheckCrcRecord();

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <map>
 #include <string>
+#include <tuple>
 
 #include "base/bytes.h"
 #include "base/testing/fake_env.h"
@@ -284,6 +285,29 @@ TEST(SyncedFormatTest, TheFileAndAMarkKeepTheirBytes) {
   AppendRecord(&record, RecordType::kEntry, "hi", &crc, SyncMark(3, 4096));
   EXPECT_EQ(ToHex(record),
             "1200000000000086080210bf81ccee0c10c2b3f7ac0f1a026869000000000000");
+}
+
+TEST(UsualFrameTest, ItAcceptsOnlyWhatTheFullParserDoes) {
+  int accepted = 0;
+  for (const size_t bytes : {1, 20, 127, 128, 20'000}) {
+    std::string record;
+    auto crc = static_cast<uint32_t>(bytes);
+    AppendRecord(&record, RecordType::kEntry, std::string(bytes, 'x'), &crc);
+    for (size_t bit = 0; bit < 8 * kRecordHeadBytes; ++bit) {
+      std::string flipped = record + std::string(32, '\0');
+      flipped[bit / 8] ^= static_cast<char>(1 << bit % 8);
+      Frame usual;
+      if (!ParseUsualFrame(flipped, &usual)) continue;
+      ++accepted;
+      const Frame full = ParseFrame(flipped, 0);
+      ASSERT_EQ(full.kind, Frame::Kind::kRecord) << bytes << " " << bit;
+      EXPECT_EQ(std::tie(usual.bytes, usual.record.type, usual.record.crc,
+                         usual.record.data),
+                std::tie(full.bytes, full.record.type, full.record.crc,
+                         full.record.data));
+    }
+  }
+  EXPECT_GT(accepted, 300);
 }
 
 // On a real disk, the file is soon written through a mapping.

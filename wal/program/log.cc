@@ -354,22 +354,28 @@ void ProgramLog::EndReplay(Replays::iterator replay) {
   WithoutExceptions([&] { return Release(/*drop_before=*/0); }).IgnoreError();
 }
 
-// Advances to the record at `position`.
-StatusOr<std::string_view> ReadRecord(WalReader* reader, uint64_t position) {
+// Advances to the record at `position`, and returns its data.
+std::optional<std::string_view> ReadRecord(WalReader* reader,
+                                           uint64_t position) {
   while (reader->Next()) {
     if (reader->record().type != RecordType::kEntry) continue;
-    const auto entry = ViewProgramEntry(reader->record().data);
-    if (!entry || entry->index.value() > position) break;
-    if (entry->index.value() == position) return entry->data;
+    const ProgramRecord record = DecodeProgramRecord(reader->record().data);
+    if (record.position == position) return record.data;
+    if (record.position == 0 || record.position > position) break;
   }
-  const Status& status = reader->status();
+  return std::nullopt;
+}
+
+// Why ReadRecord has not found the record.
+Status MissingRecordError(const WalReader& reader, uint64_t position) {
+  const Status& status = reader.status();
   if (status.code() == Code::kNotFound) {
     return DataLossError(status.message())
         .WithReason(Reason::kLogSegmentMissing);
   }
   RETURN_IF_ERROR(status);
-  return DataLossError(reader->where() + ": record " +
-                       std::to_string(position) + " is missing");
+  return DataLossError(reader.where() + ": record " + std::to_string(position) +
+                       " is missing");
 }
 
 // An exception from `visit` is the program's own, and passes through. On a full
@@ -388,10 +394,12 @@ Status ProgramLog::Replay(uint64_t position, const Visitor& visit) {
   const std::unique_ptr<WalReader, decltype(finish)> open(&*reader, finish);
   for (; position < end; ++position) {
     (*replay)->store(position, std::memory_order_relaxed);
-    ASSIGN_OR_RETURN(const std::string_view record, WithoutExceptions([&] {
-                       return ReadRecord(open.get(), position);
-                     }));
-    RETURN_IF_ERROR(visit(position, record));
+    std::optional<std::string_view> record;
+    RETURN_IF_ERROR(WithoutExceptions([&] {
+      record = ReadRecord(open.get(), position);
+      return record ? Status::Ok() : MissingRecordError(*open, position);
+    }));
+    RETURN_IF_ERROR(visit(position, *record));
   }
   return synced;
 }

@@ -17,9 +17,13 @@ class PlaceIndex {
  public:
   // Takes the places after the records, in order, and keeps some.
   void Add(const LogPlace& place) {
-    const bool follows =
-        !places_.empty() && places_.back().segment == place.segment;
-    if (place.offset < (follows ? places_.back().offset : 0) + stride_) return;
+    if (place.segment.sequence != sequence_) {
+      sequence_ = place.segment.sequence;
+      offset_ = 0;
+    }
+    if (place.offset < offset_ + stride_) [[likely]]
+      return;
+    offset_ = place.offset;
     places_.push_back(place);
     if (places_.size() < kMaxPlaces) return;
     for (size_t i = 0; i < kMaxPlaces / 2; ++i) places_[i] = places_[2 * i + 1];
@@ -51,6 +55,9 @@ class PlaceIndex {
   static constexpr uint64_t kLeastStrideBytes = 64 << 10;
 
   std::deque<LogPlace> places_;
+  // The segment of the newest place, and the last offset that was kept in it.
+  uint64_t sequence_ = 0;
+  uint64_t offset_ = 0;
   uint64_t stride_ = kLeastStrideBytes;
 };
 

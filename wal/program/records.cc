@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "raft/entry_view.h"
 #include "wal/kinds.h"
 #include "wal/program/space.h"
 #include "wal/reader.h"
@@ -12,17 +13,17 @@
 namespace strata::wal {
 namespace {
 
-Status AddEntry(const WalReader& reader, ProgramImage* image) {
+// Returns false if the entry is not the next one.
+bool AddEntry(const WalReader& reader, ProgramImage* image) {
   LogIndex& last = image->log.end.last_index;
-  const auto entry = ViewProgramEntry(reader.record().data);
-  if (!entry || entry->index != last + 1) [[unlikely]] {
-    return DataLossError("expected the record at position " +
-                         std::to_string(last.value() + 1));
+  if (DecodeProgramRecord(reader.record().data).position != last.value() + 1)
+      [[unlikely]] {
+    return false;
   }
-  last = entry->index;
+  ++last;
   image->places.Add({reader.segment(), reader.offset() + reader.record_bytes(),
                      reader.crc(), last});
-  return Status::Ok();
+  return true;
 }
 
 // No checksum covers a record's type, so each record must fit its type.
@@ -54,6 +55,14 @@ bool IsOfOtherLog(const LogFiles& files) {
 }
 
 }  // namespace
+
+ProgramRecord DecodeAnyProgramRecord(std::string_view entry) {
+  const std::optional<raft::EntryView> view = raft::ViewEntry(entry);
+  if (!view || view->term != kOnlyTerm ||
+      view->type != raft::EntryType::kNormal)
+    return {};
+  return {view->index.value(), view->data};
+}
 
 StatusOr<uint64_t> FirstPositionOf(std::string_view state) {
   ASSIGN_OR_RETURN(const auto decoded, raft::DecodeHardState(state));
@@ -101,10 +110,14 @@ StatusOr<ProgramImage> ReadProgramLog(const LogFiles& files) {
   image.log.end.last_index = LogIndex(begin - 1);
   while (reader.Next()) {
     image.log.last = reader.offset();
-    const Status added = reader.record().type == RecordType::kEntry
-                             ? AddEntry(reader, &image)
-                             : AddOtherRecord(reader.record(), &image);
-    if (!added.ok()) return added.WithContext(reader.where());
+    if (reader.record().type != RecordType::kEntry) {
+      const Status added = AddOtherRecord(reader.record(), &image);
+      if (!added.ok()) return added.WithContext(reader.where());
+    } else if (!AddEntry(reader, &image)) {
+      return DataLossError(
+          reader.where() + ": expected the record at position " +
+          std::to_string(image.log.end.last_index.value() + 1));
+    }
   }
   RETURN_IF_ERROR(image.log.SetEnd(&reader, WalOptions().max_batch_bytes));
   ASSIGN_OR_RETURN(const uint64_t first,

@@ -2,15 +2,14 @@
 #define STRATA_WAL_PROGRAM_RECORDS_H_
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/status.h"
-#include "raft/entry_view.h"
 #include "wal/log_files.h"
 #include "wal/program/place_index.h"
 #include "wal/recovery.h"
+#include "wal/short_varint.h"
 #include "wal/wal.h"
 
 // The meaning of the records in a program's own log (strata/wal.h). Each of the
@@ -24,14 +23,31 @@ inline constexpr Term kOnlyTerm(1);
 // renamed.
 inline constexpr char kLogFolder[] = "wal";
 
-// Decodes an entry record. Nothing if a program's log cannot have it.
-inline std::optional<raft::EntryView> ViewProgramEntry(std::string_view data) {
-  std::optional<raft::EntryView> entry = raft::ViewEntry(data);
-  if (entry &&
-      (entry->term != kOnlyTerm || entry->type != raft::EntryType::kNormal)) {
-    entry.reset();
+// One of the program's records.
+struct ProgramRecord {
+  uint64_t position = 0;  // 0: invalid
+  std::string_view data;
+};
+
+// Decodes an entry record in any form that protobuf allows.
+ProgramRecord DecodeAnyProgramRecord(std::string_view entry);
+
+// The same, but quickly for the form that Append writes: the type 0, the term
+// 1, the index, and the data.
+inline ProgramRecord DecodeProgramRecord(std::string_view entry) {
+  constexpr std::string_view kStart("\x08\x00\x10\x01\x18", 5);
+  constexpr size_t kLeastBytes = 24;  // all loads stay within these
+  if (entry.size() >= kLeastBytes && entry.starts_with(kStart)) [[likely]] {
+    uint64_t index = 0;
+    uint64_t bytes = 0;
+    const char* const tag = LoadShortVarint(&entry[kStart.size()], &index);
+    const char* const data = LoadShortVarint(tag + 1, &bytes);
+    if (*tag == '\x22' && index != UINT64_MAX &&
+        bytes == entry.size() - (data - entry.data())) {
+      return {index, {data, bytes}};
+    }
   }
-  return entry;
+  return DecodeAnyProgramRecord(entry);
 }
 
 // Decodes a state record, and returns the first position that it has not

@@ -62,9 +62,9 @@ Status Rescue::Note(const StatusOr<Record>& record) {
     NoteFault(record.status());
     report_.may_end_early = true;
   } else if (record->type == RecordType::kEntry) {
-    const auto entry = ViewProgramEntry(record->data);
-    if (!entry) return Status::Ok();
-    last_read_ = entry->index;
+    const uint64_t position = DecodeProgramRecord(record->data).position;
+    if (position == 0) return Status::Ok();
+    last_read_ = LogIndex(position);
     report_.may_end_early = false;
   } else if (record->type == RecordType::kState) {
     const StatusOr<uint64_t> first = FirstPositionOf(record->data);
@@ -128,9 +128,9 @@ Status Rescue::CopyTo(Wal* wal) {
   RETURN_IF_ERROR(ForEach([&](const StatusOr<Record>& record) -> Status {
     if (!record.ok()) return Status::Ok();
     // Whatever its type says, which no checksum covers.
-    const auto entry = ViewProgramEntry(record->data);
-    if (!entry || entry->index.value() < report_.next) return Status::Ok();
-    RETURN_IF_ERROR(FillUpTo(wal, entry->index.value()));
+    const uint64_t position = DecodeProgramRecord(record->data).position;
+    if (position < report_.next) return Status::Ok();
+    RETURN_IF_ERROR(FillUpTo(wal, position));
     ++report_.rescued;
     return Append(wal, record->data);
   }));
