@@ -72,7 +72,8 @@ class LogTest(unittest.TestCase):
                 for text in member.log_tail(3), checked.stdout:
                     self.assertRegex(text, f"{segment} offset [0-9]+: .* the log was synced up to offset")
                 self.assertNotEqual(0, run(STRATAUTL, "db", "get", "key19", "--data-dir", member.data_dir).returncode)
-                repaired = run(STRATAUTL, "db", "repair", "--data-dir", member.data_dir, "--to", self.root / fault.__name__)
+                new = self.root / fault.__name__
+                repaired = run(STRATAUTL, "db", "repair", "--data-dir", member.data_dir, "--to", new)
                 self.assertEqual(7, repaired.returncode, repaired.stdout + repaired.stderr)
                 self.assertTrue(before == contents(folder))
                 shutil.rmtree(member.data_dir)

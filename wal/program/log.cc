@@ -391,13 +391,13 @@ Status ProgramLog::Replay(uint64_t position, const Visitor& visit) {
     reader.reset();
     EndReplay(*replay);
   };
-  const std::unique_ptr<WalReader, decltype(finish)> open(&*reader, finish);
+  const std::unique_ptr<WalReader, decltype(finish)> active(&*reader, finish);
   for (; position < end; ++position) {
     (*replay)->store(position, std::memory_order_relaxed);
     std::optional<std::string_view> record;
     RETURN_IF_ERROR(WithoutExceptions([&] {
-      record = ReadRecord(open.get(), position);
-      return record ? Status::Ok() : MissingRecordError(*open, position);
+      record = ReadRecord(active.get(), position);
+      return record ? Status::Ok() : MissingRecordError(*active, position);
     }));
     RETURN_IF_ERROR(visit(position, *record));
   }
