@@ -220,7 +220,7 @@ std::vector<DirectoryKind> EmbeddedKinds() {
 }
 
 DirectoryKind ProgramLogKind() {
-  return {.name = "log", .log = kDirectory, .open = OpenLogProgram};
+  return {.name = "log", .log = "data/wal", .open = OpenLogProgram};
 }
 
 }  // namespace strata::faults
