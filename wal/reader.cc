@@ -176,7 +176,10 @@ Status WalReader::CheckCrcRecord() {
   }
   if (!record.data.empty()) return Fault("a crc record contains data");
   if (chain_.has_value() && *chain_ != record.crc) {
-    return Fault("crc mismatch with the previous segment");
+    // More often than this record, the end of that segment is what was lost.
+    const std::string previous =
+        current_ == 0 ? "" : " " + files_.names[current_ - 1].ToString();
+    return Fault("crc mismatch with the previous segment" + previous);
   }
   if (segment().sequence == 0 && record.crc != 0) {
     return Fault("crc mismatch: the first segment must start with 0");

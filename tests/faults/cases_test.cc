@@ -125,6 +125,15 @@ TEST_F(FileFaultTest, AServerReportsALostFirstSegmentAsDamage) {
   ExpectRefused(server_.open, "data/member/wal");
 }
 
+// The segment is valid in itself, and only the next one's checksum is off.
+TEST_F(FileFaultTest, ASegmentThatHasLostItsEndIsNamed) {
+  const DirectoryKind log = ProgramLogKind();
+  const DirectoryImage empty = Live(log, 100);
+  const std::string first = Segments().front();
+  Revert(first, empty);
+  ExpectRefused(log.open, first.substr(log.log.size() + 1));
+}
+
 // The damage hides the newest snapshot's record, and the segment of the
 // snapshot before it has been removed.
 TEST_F(FileFaultTest, AWriterNamesTheDamagedLastSegment) {
