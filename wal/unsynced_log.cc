@@ -92,6 +92,7 @@ class Salvage {
         if (!added.ok()) return added.WithContext(place());
         at += frame.bytes;
       } else if (MayBeUnwritten(bytes, sequence, at, frame)) {
+        stopped_at_ = place();
         return at > 0 && frame.kind == Frame::Kind::kNone;
       } else {
         return DataLossError(place() +
@@ -103,10 +104,10 @@ class Salvage {
 
   LogIndex end() const { return applied_ + log_.entries.size(); }
 
-  StatusOr<std::optional<UnsyncedLog>> Finish(const std::string& directory) {
+  StatusOr<std::optional<UnsyncedLog>> Finish() {
     if (superseded_) return std::optional<UnsyncedLog>();
     if (end() >= log_.state.commit) return std::optional(std::move(log_));
-    return DataLossError(directory + ": the log ends at entry " +
+    return DataLossError(stopped_at_ + ": the log ends at entry " +
                          std::to_string(end().value()) + ", but entry " +
                          std::to_string(log_.state.commit.value()) +
                          " was synced");
@@ -138,6 +139,7 @@ class Salvage {
   UnsyncedLog log_;
   const LogIndex applied_;
   bool superseded_ = false;
+  std::string stopped_at_;  // the file and the offset after the last record
 };
 
 std::string EncodeReplacement(const UnsyncedLog& log, LogIndex applied,
@@ -192,7 +194,7 @@ StatusOr<std::optional<UnsyncedLog>> ReadUnsyncedLog(
                      salvage.AddSegment(path, names[next].sequence, bytes));
     if (!whole || next + 1 == names.size() ||
         names[next + 1].first_index != salvage.end() + 1) {
-      return salvage.Finish(directory);
+      return salvage.Finish();
     }
   }
 }

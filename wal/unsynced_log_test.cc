@@ -197,6 +197,24 @@ TEST_F(KilledBurstTest, AProgramThatIgnoresTheMarkerOutdatesIt) {
   EXPECT_FALSE(ReadUnsyncedLog(&env_, kBurstLog, LogIndex(1))->has_value());
 }
 
+TEST(UnsyncedLogTest, ALossBeforeTheMarkersCommitIsNamed) {
+  FakeEnv env(kBurstDisk);
+  BurstWriter writer;
+  ASSERT_EQ(writer.Create(&env), Status::Ok());
+  ASSERT_EQ(writer.Write(2), Status::Ok());
+  ASSERT_EQ(writer.Sync(), Status::Ok());
+  writer.log->DeferSyncs();
+  const auto killed = env.AfterPowerLoss(PowerLoss::Everything());
+  const std::string path = JoinPath(kBurstLog, SegmentName().ToString());
+  ASSERT_EQ(killed->Open(path, OpenMode::kReadWrite).value()->Resize(1024),
+            Status::Ok());
+  const Status status =
+      ReadUnsyncedLog(killed.get(), kBurstLog, LogIndex(1)).status();
+  EXPECT_EQ(status.code(), Code::kDataLoss);
+  EXPECT_TRUE(status.ToString().contains(path + " offset ")) << status;
+  EXPECT_TRUE(status.ToString().contains("entry 3 was synced")) << status;
+}
+
 TEST(UnsyncedLogTest, SyncsNoSegmentUntilItMustForget) {
   FakeEnv env(kBurstDisk);
   int syncs = 0;
