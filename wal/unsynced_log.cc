@@ -175,8 +175,10 @@ StatusOr<std::optional<UnsyncedLog>> ReadUnsyncedLog(
   const std::string marker_path = JoinPath(directory, kUnsyncedMarker);
   if (!env->Exists(marker_path)) return std::optional<UnsyncedLog>();
   ASSIGN_OR_RETURN(UnsyncedLog marker, ReadMarker(env, marker_path));
-  ASSIGN_OR_RETURN(const std::vector<SegmentName> names,
-                   ListSegments(env, directory));
+  // No crash takes the synced segment before a later one has a durable name.
+  ASSIGN_OR_RETURN(const LogFiles files, ListLog(env, directory));
+  RETURN_IF_ERROR(files.CheckLastSegment());
+  const std::vector<SegmentName>& names = files.names;
   // The last segment that begins in time. Releases keep one.
   size_t next = names.size();
   while (next > 0 && names[next - 1].first_index > applied + 1) --next;

@@ -62,7 +62,8 @@ std::string EncodeUnsyncedMarker(std::string_view metadata,
 
 // Reads the entries after `applied`, up to the first that a crash has taken.
 // Nothing if there is no marker, or if a program that ignores it has written a
-// later term. DataLoss for damage that no crash explains. Changes nothing.
+// later term. DataLoss for damage that no crash explains, and NotFound if the
+// log begins after those entries. Changes nothing.
 StatusOr<std::optional<UnsyncedLog>> ReadUnsyncedLog(
     Env* env, const std::string& directory, LogIndex applied);
 

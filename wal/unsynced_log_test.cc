@@ -9,6 +9,7 @@
 #include "base/testing/fake_env.h"
 #include "tests/plants/planted.h"
 #include "wal/format.h"
+#include "wal/log_files.h"
 #include "wal/wal.h"
 #include "wal/wal_suite.h"
 
@@ -213,6 +214,25 @@ TEST(UnsyncedLogTest, ALossBeforeTheMarkersCommitIsNamed) {
   EXPECT_EQ(status.code(), Code::kDataLoss);
   EXPECT_TRUE(status.ToString().contains(path + " offset ")) << status;
   EXPECT_TRUE(status.ToString().contains("entry 3 was synced")) << status;
+}
+
+// A replacement would remove the other segments, and still not open.
+TEST(UnsyncedLogTest, ALogWithoutItsSyncedSegmentIsNotReplaced) {
+  FakeEnv env(kBurstDisk);
+  BurstWriter writer;
+  ASSERT_EQ(writer.Create(&env), Status::Ok());
+  ASSERT_EQ(writer.Write(10), Status::Ok());
+  ASSERT_EQ(writer.Flush(), Status::Ok());
+  writer.log->DeferSyncs();
+  const auto killed = env.AfterPowerLoss(PowerLoss::Everything());
+  const std::string last = JoinPath(
+      kBurstLog, ListSegments(killed.get(), kBurstLog)->back().ToString());
+  ASSERT_EQ(killed->Remove(last), Status::Ok());
+  const Status status =
+      ReadUnsyncedLog(killed.get(), kBurstLog, LogIndex(writer.applied))
+          .status();
+  EXPECT_EQ(status.code(), Code::kDataLoss);
+  EXPECT_TRUE(status.ToString().contains(last)) << status;
 }
 
 TEST(UnsyncedLogTest, SyncsNoSegmentUntilItMustForget) {
