@@ -637,7 +637,10 @@ StatusOr<std::unique_ptr<Backend>> Open(Env* env, const std::string& directory,
   });
   if (!status.ok()) {
     const Status failure = database->env.failure();
-    return failure.ok() ? FromLeveldb(status) : failure;
+    if (!failure.ok()) return failure;
+    const Status& torn = database->env.torn_manifest();
+    if (torn.ok() || !status.IsCorruption()) return FromLeveldb(status);
+    return FromLeveldb(status).WithContext(torn.message());
   }
   database->db.reset(db);
   database->env.RunDue();

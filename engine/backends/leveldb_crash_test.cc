@@ -402,6 +402,25 @@ TEST(LeveldbDamageTest, AMissingFileIsNamed) {
   }
 }
 
+// If the last record is that of a merge, LevelDB only misses the merged tables.
+TEST(LeveldbDamageTest, ADamagedEndOfTheManifestIsNamed) {
+  FakeEnv start(SmallDisk());
+  const auto backend = Open(&start).value();
+  const auto story = Story(7, 60);
+  int merges = 0;
+  for (const Batch& batch : story.batches()) {
+    CHECK_OK(backend->Write(batch));
+    const auto env = start.AfterPowerLoss(PowerLoss::Everything());
+    const std::string path = JoinPath(kPath, FilesOf(env.get()).back());
+    ASSERT_TRUE(path.contains("MANIFEST")) << path;
+    env->FlipBit(path, SizeOf(env.get(), path) - 1, 0);
+    const Status opened = Open(env.get()).status();
+    merges += opened.ToString().contains("missing files");
+    EXPECT_TRUE(opened.ok() || opened.ToString().contains(path)) << opened;
+  }
+  EXPECT_GT(merges, 0);
+}
+
 // A directory whose manifest needs two logs, because the process was killed
 // before the older one had become a table.
 class LeveldbGapTest : public testing::Test {

@@ -318,6 +318,9 @@ StatusOr<uint64_t> LeveldbEnv::SoundBytes(const std::string& name,
     return TornError(file, extent.sound_bytes,
                      "damaged record, and missing log " + std::to_string(*log));
   }
+  if (extent.torn) {
+    torn_manifest_ = TornError(file, extent.sound_bytes, "damaged record");
+  }
   RETURN_IF_ERROR(CheckLogsContinue(file, *log));
   return extent.sound_bytes;
 }

@@ -50,6 +50,9 @@ class LeveldbEnv : public leveldb::Env {
 
   // Locks the directory and checks its files. Call once, before LevelDB opens.
   strata::Status Prepare();
+  // Where the manifest has a last record that is torn or damaged; OK if it has
+  // none. If LevelDB then fails to open, that record is the likely cause.
+  const strata::Status& torn_manifest() const { return torn_manifest_; }
 
   // Reserves `bytes` more in the log, and in the next log if LevelDB switches.
   // If the disk is full, returns ResourceExhausted and changes nothing.
@@ -141,6 +144,7 @@ class LeveldbEnv : public leveldb::Env {
   };
   // Of the logs that had records at Prepare, by their numbers.
   std::map<uint64_t, Sequences> sequences_;
+  strata::Status torn_manifest_;  // set while LevelDB opens
   std::atomic<uint64_t> file_bytes_{0};
   std::atomic<bool> damaged_{false};
 
