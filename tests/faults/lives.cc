@@ -89,7 +89,7 @@ class Lives {
   // Without the image of the last close, which is newer than the last kill.
   std::vector<DirectoryImage> TakeOlder() {
     older_.pop_back();
-    return std::move(older_);
+    return std::exchange(older_, {});
   }
 
   Env* env() { return disk_.env(); }
@@ -148,7 +148,10 @@ History LiveLives(const DirectoryKind& kind, uint64_t seed) {
   lives.Open();
   lives.Work(lives.random()->Between(20, 80));
   lives.CloseOrKill();
-  if (kind.after_first_life) CHECK_OK(kind.after_first_life(lives.env()));
+  if (kind.after_first_life) {
+    CHECK_OK(kind.after_first_life(lives.env()));
+    lives.TakeOlder();  // they are another store's files (README.md)
+  }
   // With an odd seed, such a log can still rebuild the whole database.
   if (kind.has_large_segments && seed % 2 == 0) {
     lives.Open();
