@@ -33,10 +33,10 @@ void PrintRescue(const Context& context, const std::string& to,
   }
   for (const std::string& fault : report.faults) *context.out << fault << "\n";
   for (const auto& [first, last] : report.lost) {
-    *context.out << "lost: positions " << first << " to " << last
-                 << (last < report.first
-                         ? ", unless they had been dropped\n"
-                         : ", where the new log has empty records\n");
+    *context.out << "lost: position " << first;
+    if (last > first) *context.out << " to " << last;
+    *context.out << (last < report.first ? ", unless dropped before\n"
+                                         : ", empty in the new log\n");
   }
   if (report.may_end_early) {
     *context.out << "lost: perhaps further records, from position "
