@@ -123,7 +123,7 @@ StatusOr<LiveLog> ReadLiveLog(Env* env, const std::string& directory,
   if (!log.ok()) return log.status().WithContext(directory);
   end.last_crc = reader.crc();
   end.offset = reader.offset();
-  log->end = std::move(end);
+  log->end = end;
   return log;
 }
 

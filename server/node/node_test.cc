@@ -148,7 +148,8 @@ TEST_F(NodeTest, ReleasesOldSegmentsAndStartsFromTheSnapshot) {
                 segments, [last](uint64_t first) { return first <= last + 1; }),
             2);
   EXPECT_LE(segments.at(0), last - 10);
-  EXPECT_LE(env_.List("data/member/wal")->size(), segments.size() + 1);
+  // Beside them are only 0.synced and a prepared segment.
+  EXPECT_LE(env_.List("data/member/wal")->size(), segments.size() + 2);
   ASSERT_TRUE(node_.Open().ok());
   EXPECT_EQ(node_->store()->revision(), Revision(401));
   EXPECT_EQ(node_.Get("k0"), big);

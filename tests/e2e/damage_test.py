@@ -84,10 +84,7 @@ def used_pages(data):
 
 def log_faults(data, chance):
     """The same of the log's only segment."""
-    frames = list(log_frames.frames(data))
-    # The backend has every entry, so that none of them may be missing. What
-    # follows the last is a record of the state, which may.
-    end = frames[-2][1]
+    end = list(log_frames.frames(data))[-1][1]
     yield "empty", cut(0), False
     yield "cut in half", cut(end // 2), True
     yield "another program's", replace(b"#!/bin/sh\n" * 1000), True

@@ -132,7 +132,8 @@ class RestoreTest(unittest.TestCase):
         self.assertEqual(ended[0].returncode, ended[1].returncode, ended[0].stderr)
         self.assertEqual(ended[0].stdout, ended[1].stdout)
         if ended[0].returncode == 0:
-            made = [sorted(str(path.relative_to(top)) for path in top.rglob("*")) for top in directories]
+            made = [sorted(str(path.relative_to(top)) for path in top.rglob("*") if path.name != "0.synced")
+                    for top in directories]
             self.assertEqual(*made)
             logs = [entries(next(top.rglob("wal")).parents[1]) for top in directories]
             self.assertEqual(*logs)

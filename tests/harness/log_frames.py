@@ -14,7 +14,15 @@ def frames(data):
         at = end
 
 
+def mark(data, start):
+    """The offsets of the sync mark's value in the frame at `start`, if it has one."""
+    value = range(start + 11, start + 16)
+    is_long = all(byte & 0x80 for byte in data[value.start : value.stop - 1])
+    return value if is_long and data[value.stop] == data[value.start - 1] else range(0)
+
+
 def summed(data, end):
-    """The offsets before `end` of bytes that count: no sum covers the padding,
-    and nothing depends on it."""
-    return [at for start, stop, padding in frames(data) for at in range(start, stop - padding) if at < end]
+    """The offsets before `end` of bytes that count: no sum covers the padding
+    or a mark, and a record is whole without them."""
+    return [at for start, stop, padding in frames(data) for at in range(start, stop - padding)
+            if at < end and at not in mark(data, start)]

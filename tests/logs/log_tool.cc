@@ -94,6 +94,9 @@ StatusOr<std::string> Tool::ReencodeData(const wal::Record& record) {
 }
 
 Status Tool::ReencodeSegment(const wal::SegmentName& name) {
+  ASSIGN_OR_RETURN(
+      const std::string bytes,
+      ReadFile(env_, JoinPath(wal_path(), name.ToString()), kFileBytesMax));
   wal::WalReader reader({env_, wal_path(), {name}});
   std::string made;
   while (reader.Next()) {
@@ -106,11 +109,11 @@ Status Tool::ReencodeSegment(const wal::SegmentName& name) {
       continue;
     }
     ASSIGN_OR_RETURN(const std::string data, ReencodeData(record));
-    wal::AppendRecord(&made, record.type, data, &crc_);
+    const bool marked = wal::HasSyncMark(bytes, name.sequence, made.size());
+    wal::AppendRecord(&made, record.type, data, &crc_,
+                      marked ? wal::SyncMark(name.sequence, made.size()) : 0);
   }
   RETURN_IF_ERROR(reader.status());
-  ASSIGN_OR_RETURN(const std::string bytes,
-                   ReadFile(env_, reader.path(), 1 << 30));
   if (made != bytes.substr(0, reader.offset())) {
     return DataLossError(reader.path() + " encodes to other bytes");
   }
