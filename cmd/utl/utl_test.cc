@@ -21,9 +21,13 @@ class UtlTest : public testing::Test {
     MakeUsers(&env_);
   }
 
-  // Commands are those of stratautl; `cut N` and `flip OFFSET BIT` damage the
-  // log, as a crash or a disk would.
+  // Commands are those of stratautl; `cut N`, `flip OFFSET BIT` and `rm PATH`
+  // damage the log, as a crash or a disk would.
   std::string Answer(const TranscriptCommand& command) {
+    if (command.name == "rm") {
+      EXPECT_TRUE(env_.Remove(command.args[0]).ok());
+      return "";
+    }
     if (command.name == "cut") {
       std::string log = Content(&env_, kSegment);
       std::fill(log.begin() + std::stol(command.args[0]), log.end(), '\0');
@@ -120,6 +124,7 @@ TEST_F(UtlTest, EachHelpHasAnExample) {
       {"wal"},
       {"wal", "dump"},
       {"wal", "check"},
+      {"wal", "rescue"},
       {"auth"},
       {"auth", "users"},
       {"auth", "roles"},

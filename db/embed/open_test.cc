@@ -49,6 +49,13 @@ uint64_t MemoryFileBytes() {
   return bytes;
 }
 
+// Counts the files of a store's log, except for 0.synced.
+size_t Segments(Env* env, const std::string& store) {
+  std::vector<std::string> names = env->List(store + "/member/wal").value();
+  std::erase(names, "0.synced");
+  return names.size();
+}
+
 uint64_t LogBytes(Env* env) {
   uint64_t bytes = 0;
   const std::vector<std::string> names = env->List("db/member/wal").value();
@@ -141,9 +148,8 @@ TEST_F(OpenTest, ARelativePathKeepsItsMeaningAfterChdir) {
   EXPECT_EQ((**reader->Get("k").value()).value, "own");
   EXPECT_TRUE(writer->Close().ok());
   fs::current_path(before);
-  EXPECT_EQ(Env::Posix()->List(root / "db/member/wal").value().size(), 2U);
-  EXPECT_EQ(Env::Posix()->List(root / "other/db/member/wal").value().size(),
-            1U);
+  EXPECT_EQ(Segments(Env::Posix(), root / "db"), 2U);
+  EXPECT_EQ(Segments(Env::Posix(), root / "other/db"), 1U);
 }
 
 TEST_F(OpenTest, CompactThenShrinkReturnsTheSpaceOfOverwrittenValues) {
@@ -249,7 +255,7 @@ TEST_P(CheckpointTest, APowerLossAtAnyPointOfACloseLosesNothing) {
   db.reset();
   env_.SetObserver(nullptr);
   EXPECT_GT(losses, 10U);
-  EXPECT_EQ(env_.List("db/member/wal").value().size(), GetParam() ? 1U : 2U);
+  EXPECT_EQ(Segments(&env_, "db"), GetParam() ? 1U : 2U);
 }
 
 TEST_F(OpenTest, AnInMemoryStoreTouchesOnlyTheFileOfASnapshot) {

@@ -435,6 +435,12 @@ TEST(RepairTest, ADiscardedEndOfTheLogIsNamed) {
   const std::string path = "/old/member/wal/" + std::ranges::max(names);
   const size_t end = BytesOf(env.get(), path).find_last_not_of('\0');
   Patch(env.get(), path, (end / 512 - 1) * 512, std::string(1024, '\0'));
+  const RepairReport synced =
+      RepairStore("/old", "/damaged", {.env = env.get()}).value();
+  EXPECT_FALSE(synced.complete);
+  EXPECT_TRUE(synced.faults.at(0).contains(path + " offset"));
+  // After a power loss, nothing may show that the end was synced.
+  CHECK_OK(env->Remove("/old/member/wal/0.synced"));
   EXPECT_TRUE(Warns(RepairStore("/old", "/new", {.env = env.get()}).value(),
                     "bytes at " + path));
 }

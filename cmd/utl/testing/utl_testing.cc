@@ -73,7 +73,8 @@ std::vector<raft::Entry> Entries() {
   request.mutable_delete_range()->set_key("color");
   entries.push_back(RequestEntry(5, request));
   request.Clear();
-  request.mutable_txn()->add_compare()->set_key("a");
+  // With this key, the record crosses the end of the first sector.
+  request.mutable_txn()->add_compare()->set_key("temperature");
   request.mutable_txn()->add_success()->mutable_request_put()->set_key("a");
   entries.push_back(RequestEntry(6, request));
   request.Clear();
