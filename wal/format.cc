@@ -206,7 +206,7 @@ bool ParseUsualFrame(std::string_view bytes, Frame* frame) {
   uint64_t crc = 0;
   uint64_t data_bytes = 0;
   const char* const tag = LoadShortVarint(body + 3, &crc);
-  const char* const data = LoadShortVarint(tag + 1, &data_bytes);
+  const char* const data = LoadLengthVarint(tag + 1, &data_bytes);
   frame->bytes = kLengthBytes + body_bytes + PadBytes(body_bytes);
   if (length != LengthField(body_bytes) || frame->bytes > bytes.size() ||
       body[0] != kType << 3 || (body[1] & 0x80) != 0 || body[2] != kCrc << 3 ||

@@ -22,6 +22,12 @@ inline const char* LoadShortVarint(const char* at, uint64_t* value) {
   return at + (std::countr_zero(stops) + 1) / 8;
 }
 
+// The same for a length, which often has one byte.
+inline const char* LoadLengthVarint(const char* at, uint64_t* value) {
+  *value = static_cast<uint8_t>(*at);
+  return *value < 0x80 ? at + 1 : LoadShortVarint(at, value);
+}
+
 }  // namespace strata::wal
 
 #endif  // STRATA_WAL_SHORT_VARINT_H_

@@ -354,16 +354,17 @@ void ProgramLog::EndReplay(Replays::iterator replay) {
   WithoutExceptions([&] { return Release(/*drop_before=*/0); }).IgnoreError();
 }
 
-// Advances to the record at `position`, and returns its data.
-std::optional<std::string_view> ReadRecord(WalReader* reader,
-                                           uint64_t position) {
+// Advances to the record at `position`, and sets `*data`. Returns false if the
+// record is not there.
+bool ReadRecord(WalReader* reader, uint64_t position, std::string_view* data) {
   while (reader->Next()) {
     if (reader->record().type != RecordType::kEntry) continue;
     const ProgramRecord record = DecodeProgramRecord(reader->record().data);
-    if (record.position == position) return record.data;
+    *data = record.data;
+    if (record.position == position) return true;
     if (record.position == 0 || record.position > position) break;
   }
-  return std::nullopt;
+  return false;
 }
 
 // Why ReadRecord has not found the record.
@@ -394,12 +395,13 @@ Status ProgramLog::Replay(uint64_t position, const Visitor& visit) {
   const std::unique_ptr<WalReader, decltype(finish)> active(&*reader, finish);
   for (; position < end; ++position) {
     (*replay)->store(position, std::memory_order_relaxed);
-    std::optional<std::string_view> record;
+    std::string_view record;
     RETURN_IF_ERROR(WithoutExceptions([&] {
-      record = ReadRecord(active.get(), position);
-      return record ? Status::Ok() : MissingRecordError(*active, position);
+      return ReadRecord(active.get(), position, &record)
+                 ? Status::Ok()
+                 : MissingRecordError(*active, position);
     }));
-    RETURN_IF_ERROR(visit(position, *record));
+    RETURN_IF_ERROR(visit(position, record));
   }
   return synced;
 }

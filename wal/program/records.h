@@ -41,7 +41,7 @@ inline ProgramRecord DecodeProgramRecord(std::string_view entry) {
     uint64_t index = 0;
     uint64_t bytes = 0;
     const char* const tag = LoadShortVarint(&entry[kStart.size()], &index);
-    const char* const data = LoadShortVarint(tag + 1, &bytes);
+    const char* const data = LoadLengthVarint(tag + 1, &bytes);
     if (*tag == '\x22' && index != UINT64_MAX &&
         bytes == entry.size() - (data - entry.data())) {
       return {index, {data, bytes}};
