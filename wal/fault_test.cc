@@ -314,6 +314,7 @@ TEST_F(FaultTest, OneWriteAndOneSyncForABatch) {
   EXPECT_EQ(syncs, 1);
   ASSERT_TRUE(wal_->Sync().ok());
   EXPECT_EQ(syncs, 1);  // nothing was pending
+  env_.SetObserver(nullptr);
 }
 
 }  // namespace
