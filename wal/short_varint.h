@@ -8,8 +8,8 @@
 
 namespace strata::wal {
 
-// Decodes a varint without a loop, whose length no branch predictor knows, and
-// returns its end. A varint of more than eight bytes gives the value
+// Decodes a varint, and returns its end. It has no loop, because the CPU cannot
+// predict a varint's length. A varint of more than eight bytes gives the value
 // UINT64_MAX. REQUIRES: eight bytes at `at` are readable
 inline const char* LoadShortVarint(const char* at, uint64_t* value) {
   const uint64_t word = LoadLittle64(at);

@@ -213,8 +213,9 @@ Status AuditLog::WriteSome(std::string_view* lines) {
   return written;
 }
 
-// Before each batch, because another program may have moved the file. Another
-// open would also separate the file from a hard link that was made to read it.
+// Runs before each batch, because another program may have moved the file. A
+// file that is still in place stays open: opening it again would replace it by
+// a private copy if a reader has made a hard link to it.
 Status AuditLog::Reopen() {
   if (file_ != nullptr && StillNames(env_, options_.path, *file_)) {
     return Status::Ok();
