@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <csignal>
 #include <memory>
 #include <string>
 #include <thread>
@@ -391,6 +392,11 @@ TEST(LiveDatabaseDamageTest, AFailingDiskIsNotDamage) {
 
 // --- truncation, which takes the kernel's mappings ---
 
+// The library passes a fatal SIGBUS on to the handler that it found at its
+// first mapping. A sanitizer's handler can fault in turn while it prints its
+// report, and then never ends, so these tests start without one.
+[[maybe_unused]] const auto kSanitizersHandler = std::signal(SIGBUS, SIG_DFL);
+
 class TruncationTest : public ::testing::Test {
  protected:
   TruncationTest() {
@@ -442,7 +448,8 @@ TEST_F(TruncationTest, TheDatabaseIsReported) {
 TEST_F(TruncationTest, AResultThatWasHeldEndsTheProcessWithAMessage) {
   const RangeResult held = store_->Range({.range = {"500", {}}}).value();
   Truncate(database_, 0);
-  EXPECT_DEATH(testing::ToString(held), "/db offset [0-9]+: cannot be read");
+  EXPECT_EXIT(testing::ToString(held), ::testing::KilledBySignal(SIGBUS),
+              "/db offset [0-9]+: cannot be read");
 }
 
 // --- a meta page that never reached the disk ---
