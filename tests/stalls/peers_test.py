@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import socket
+import subprocess
 import sys
 import time
 import unittest
@@ -63,13 +64,18 @@ class StalledOthers(stalls.Case):
 
 
 class PausesAndRestarts(stalls.Case):
-    def test_a_program_that_runs_under_a_lost_lock_gets_a_warning(self):
+    def test_a_lost_lock_ends_the_program_and_its_children(self):
         member = self.single()
         fifo = self.root / "fifo"
         os.mkfifo(fifo)
-        output = self.background([member.endpoint], "lock", "--ttl=3", "name", "cat", str(fifo))
-        with open(fifo, "w"), stalls.frozen(member):
-            member.wait("the warning", lambda: "the lock is lost" in output.read_text(), stalls.PATIENCE_S)
+        command = [stalls.STRATACTL, "--endpoints", member.endpoint, "lock", "--ttl=3", "name", "--",
+                   "sh", "-c", 'cat "$0"; echo continued', fifo]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as lock:
+            with open(fifo, "w"), stalls.frozen(member):
+                said = lock.communicate(timeout=stalls.PATIENCE_S)[0]  # until cat has closed the pipe too
+        self.assertIn("the lock is lost", said)
+        self.assertNotIn("continued", said)
+        self.assertEqual(lock.returncode, 1)
 
     def test_a_lease_outlasts_a_pause_of_all_members(self):
         some = self.three()

@@ -1,6 +1,7 @@
 #include <future>
 #include <memory>
 #include <ostream>
+#include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,27 +14,31 @@
 namespace strata::ctl {
 namespace {
 
-// As with etcdctl, the program keeps running if the lock is lost, because it
-// may be unsafe to interrupt.
 line::Outcome RunUnderLock(const Context& context, Session* session,
                            const std::vector<std::string>& program,
                            int64_t revision) {
+  std::stop_source lost;
   std::future<line::Outcome> ran = std::async(std::launch::async, [&] {
     line::Outcome outcome =
-        RunProgram(program, {{"ETCD_LOCK_KEY", session->key()},
-                             {"ETCD_LOCK_REV", std::to_string(revision)}});
+        RunProgram(program,
+                   {{"ETCD_LOCK_KEY", session->key()},
+                    {"ETCD_LOCK_REV", std::to_string(revision)}},
+                   lost.get_token());
     session->ReportProgramEnded();
     return outcome;
   });
   for (;;) {
     const SessionEvent::What what = session->Next().what;
     if (what == SessionEvent::What::kProgramEnded) return ran.get();
-    if (what != SessionEvent::What::kLeaseLost) continue;
-    *context.err << "Warning: the lock is lost, because its lease has ended or "
-                    "could not be renewed. The program is still running, and "
-                    "another one may get the lock."
-                 << std::endl;
+    if (what == SessionEvent::What::kLeaseLost) break;
   }
+  lost.request_stop();
+  *context.err << "Error: the lock is lost, because its lease has ended or "
+                  "could not be renewed. The program was sent SIGTERM, since "
+                  "another one may get the lock."
+               << std::endl;
+  ran.wait();
+  return line::Outcome::Silently(static_cast<int>(line::Exit::kError));
 }
 
 line::Outcome Lock(Context& context, int64_t ttl_seconds) {
@@ -68,7 +73,8 @@ void AddLock(Command* root) {
       "in\n"
       "ETCD_LOCK_KEY, and a revision at which it was held in ETCD_LOCK_REV.\n"
       "If the cluster cannot be reached for the TTL, the lock is lost. The\n"
-      "command then prints a warning, but does not stop the program.\n\n"
+      "command then sends SIGTERM to the program and its children, waits for\n"
+      "the program, and exits with 1.\n\n"
       "Example\n"
       "  lock backups -- rsync -a /srv backup:";
   lock->run = [ttl_seconds](Context& context) {

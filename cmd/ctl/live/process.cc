@@ -6,7 +6,11 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <csignal>
 #include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <system_error>
 
 #include "base/text.h"
 #include "cmd/text/strings.h"
@@ -54,11 +58,38 @@ line::Outcome Ended(int state) {
           static_cast<line::Exit>(code)};
 }
 
+// A shell that gets SIGTERM leaves its current command running. A process group
+// would reach both, but would cut the program off from the terminal.
+void TerminateTree(pid_t root) {
+  std::vector<pid_t> tree = {root};
+  for (size_t i = 0; i < tree.size(); ++i) {
+    std::error_code ended;
+    std::filesystem::directory_iterator thread(
+        "/proc/" + std::to_string(tree[i]) + "/task", ended);
+    for (; thread != std::default_sentinel; thread.increment(ended)) {
+      std::ifstream children(thread->path() / "children");
+      for (pid_t child = 0; children >> child;) tree.push_back(child);
+    }
+  }
+  for (const pid_t process : tree) kill(process, SIGTERM);
+}
+
+// Leaves the child a zombie, so that its number cannot be another process's
+// while `stop` may still signal it.
+void AwaitEnd(pid_t child, const std::stop_token& stop) {
+  const std::stop_callback terminate(stop, [child] { TerminateTree(child); });
+  siginfo_t ended = {};
+  while (waitid(P_PID, child, &ended, WEXITED | WNOWAIT) < 0 &&
+         errno == EINTR) {
+  }
+}
+
 }  // namespace
 
 line::Outcome RunProgram(
     const std::vector<std::string>& words,
-    const std::vector<std::pair<std::string, std::string>>& variables) {
+    const std::vector<std::pair<std::string, std::string>>& variables,
+    const std::stop_token& stop) {
   const std::vector<std::string> environment = Environment(variables);
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
@@ -77,6 +108,7 @@ line::Outcome RunProgram(
                                 ": executable file not found in $PATH");
   }
   if (error != 0) return ErrnoError("fork/exec " + words[0], error);
+  AwaitEnd(child, stop);
   int state = 0;
   while (waitpid(child, &state, 0) < 0) {
     if (errno != EINTR) return ErrnoError("wait", errno);
