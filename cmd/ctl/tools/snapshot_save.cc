@@ -8,6 +8,7 @@
 #include "cmd/ctl/output/text.h"
 #include "cmd/ctl/tools/snapshot.h"
 #include "cmd/utl/common/progress.h"
+#include "proto/rpc.pb.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::ctl {
@@ -39,6 +40,23 @@ StatusOr<std::string> SaveTo(Context& context, const std::string& path) {
   return version;
 }
 
+// Fails if the member cannot confirm that it has every acknowledged write. A
+// learner never can, so whoever chooses one accepts its lag. An error of
+// another kind is left to the download.
+Status CheckMemberIsCurrent(Context& context) {
+  etcdserverpb::RangeRequest request;
+  request.set_key("health");
+  request.set_count_only(true);
+  const Status read = Call<etcdserverpb::RangeResponse>(
+                          context, "/etcdserverpb.KV/Range", request)
+                          .status();
+  const bool unconfirmed = read.code() == Code::kUnavailable ||
+                           read.code() == Code::kDeadlineExceeded;
+  return unconfirmed && read.reason() != Reason::kNotSupportedForLearner
+             ? read
+             : Status::Ok();
+}
+
 line::Outcome Failed(const Status& status) {
   return {status, line::Exit::kInterrupted};
 }
@@ -55,12 +73,23 @@ line::Outcome SaveSnapshot(Context& context) {
         ListText(context.client.endpoints)));
   }
   const std::string& path = context.arguments[0];
-  const Interrupts interrupts([env = context.env, &path] {
-    env->Remove(path + ".part").IgnoreError();
+  const Status current = CheckMemberIsCurrent(context);
+  // After a lost quorum, such a member may have the best copy that is left.
+  const std::string file = current.ok() ? path : path + ".unconfirmed";
+  const Interrupts interrupts([env = context.env, &file] {
+    env->Remove(file + ".part").IgnoreError();
     std::_Exit(static_cast<int>(line::Exit::kInterrupted));
   });
-  const auto version = SaveTo(context, path);
+  const auto version = SaveTo(context, file);
   if (!version.ok()) return Failed(version.status());
+  if (!current.ok()) {
+    return Failed(current.WithMessage(
+        "the member may lack acknowledged writes, because it cannot confirm "
+        "that it is current: " +
+        current.message() + ". Its snapshot was saved as " + file +
+        " instead; save another member's, or use that file if the cluster is "
+        "lost"));
+  }
   context.output->Say("Snapshot saved at " + path);
   if (context.output->options().release >= Release::k3_6 && !version->empty()) {
     context.output->Say("Server version " + *version);
