@@ -92,6 +92,41 @@ std::string SuggestFor(Db* db, const std::string& name, bool prefix) {
          "overwrite it first.";
 }
 
+// Returns the prefix that `name`, which had no past itself, was meant as: one
+// whose keys have a past. Empty if there is none, as in a repeated purge.
+StatusOr<std::string> FolderWithPast(Db* db, std::string name, bool prefix) {
+  if (name.ends_with('*')) {
+    name.pop_back();
+  } else if (prefix) {
+    return std::string();
+  } else if (!name.ends_with('/')) {
+    name += '/';
+  }
+  if (name.empty()) return name;
+  ChangeIterator changes =
+      db->Changes({.prefix = name, .keys_only = true, .skip_gaps = true});
+  for (const WatchedChange& change : changes) {
+    if (change.is_delete || change.kv->version > 1) return name;
+  }
+  RETURN_IF_ERROR(changes.status());
+  return std::string();
+}
+
+// Fails if the purge has missed the keys that one of `unmatched` stands for.
+Status CheckNoFolderIsMissed(Db* db, const std::vector<std::string>& unmatched,
+                             bool prefix) {
+  for (const std::string& name : unmatched) {
+    ASSIGN_OR_RETURN(const std::string folder,
+                     FolderWithPast(db, name, prefix));
+    if (folder.empty()) continue;
+    return FailedPreconditionError(
+        "the keys that begin with " + QuotedShort(folder, SIZE_MAX) +
+        " still have their past; to remove it, purge --prefix " +
+        text::ShellWord(folder));
+  }
+  return Status::Ok();
+}
+
 std::string PurgeJson(const EraseResult& result) {
   using Json = nlohmann::ordered_json;
   Json remnants = Json::array();
@@ -203,6 +238,8 @@ line::Outcome RunPurge(const Session& session, const PurgeFlags& flags) {
                     "have the old versions. `history --contains` finds copies "
                     "in other objects, such as Pods.\n";
   }
+  RETURN_IF_ERROR(CheckNoFolderIsMissed(session.db, result->purged.unmatched,
+                                        flags.prefix));
   const bool whole = result->remnants.empty() && !result->keeps_deleted_keys;
   return line::Outcome::Silently(
       static_cast<int>(whole ? line::Exit::kOk : line::Exit::kError));

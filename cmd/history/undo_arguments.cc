@@ -136,13 +136,20 @@ std::string SignatureText(const std::string& by) {
          text::ShellWord(by) + ".\n";
 }
 
-std::string NoKeyToUndoText(Db* db, const KeyBounds& keys, Revision target) {
-  const std::string name = text::ShellWord(keys.begin);
-  const std::string selection = api::IsOneKey(keys)   ? name
-                                : keys == KeyBounds() ? "--all"
-                                                      : "--prefix " + name;
-  return "no key matches " + selection + ", now or at revision " +
-         std::to_string(target.value()) + "." + SuggestKeys(db, keys);
+Status RefuseUnknownKeys(Db* db, const KeyBounds& keys, Revision target) {
+  if (keys == KeyBounds()) return Status::Ok();
+  const ChangeIterator since = db->Changes({.begin = keys.begin,
+                                            .end = keys.end,
+                                            .after = target,
+                                            .limit = 1,
+                                            .keys_only = true,
+                                            .skip_gaps = true});
+  if (since.Valid()) return Status::Ok();
+  return NotFoundError("no key matches " +
+                       std::string(api::IsOneKey(keys) ? "" : "--prefix ") +
+                       text::ShellWord(keys.begin) + ", now or at revision " +
+                       std::to_string(target.value()) +
+                       ", so nothing was written." + SuggestKeys(db, keys));
 }
 
 }  // namespace strata::history

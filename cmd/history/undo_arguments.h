@@ -66,9 +66,10 @@ std::string JsonUndoProblem(const UndoArguments& arguments);
 // author of the undo, and does not select an author's changes. Returns "" if
 // `by` is empty.
 std::string SignatureText(const std::string& by);
-// The warning for keys that exist neither now nor at `target`. It suggests
-// similar keys from `db`, unless that is null.
-std::string NoKeyToUndoText(Db* db, const KeyBounds& keys, Revision target);
+// For `keys` that exist neither now nor at `target`. Fails, and suggests
+// similar keys, unless one of them has existed since, as before a repeated
+// undo.
+Status RefuseUnknownKeys(Db* db, const KeyBounds& keys, Revision target);
 
 }  // namespace strata::history
 

@@ -401,7 +401,8 @@ class Purge(Case):
         for words, hint in (("/registry/configmap/shop/app", "mean /registry/configmaps/shop/app"),
                             ("shop/app", "mean /registry/configmaps/shop/app"), ("users/17/", "mean --prefix"),
                             ("user/17/ --prefix", "mean --prefix users/17/"), ("fresh", "overwrite it first")):
-            self.assertRegex(self.ctl(f"purge {words} -y"), f"(?s)^Found nothing.*Warning: .*no past versions.*{hint}")
+            self.assertRegex(self.ctl(f"purge {words} -y", int(words == "users/17/")),
+                             f"(?s)^Found nothing.*Warning: .*no past versions.*{hint}")
         self.assertIn("Removed 2 versions of 2 keys.", self.ctl("purge --prefix /registry/ users/ -y"))
 
     def test_a_search_finds_the_other_copies(self) -> None:

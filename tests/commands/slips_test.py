@@ -79,7 +79,16 @@ class Case(unittest.TestCase):
         self.assertIn("`history conf/size` shows", self.call("history conf/size --since 5").stderr)
         self.assertEqual(self.call("history conf/size -p").stderr, "")
         self.assertEqual(self.call("undo conf/size --to 4 --dry-run").stderr, "")
-        self.assertIn("Did you mean --prefix conf/,", self.call("purge conf -y").stderr)
+        for slip in "conf", "conf/", "'conf/*'", "--prefix 'conf/*'":
+            self.assertIn("to remove it, purge --prefix conf/\n", self.call(f"purge {slip} -y", 1).stderr)
+        for line in "purge --prefix conf/ -y", "purge --prefix conf/ -y", "purge conf/size -y":
+            self.call(line)
+
+    def check_an_undo_of_unknown_keys_fails(self) -> None:
+        self.assertIn("Did you mean --prefix conf/?", self.call("undo --prefix cnof/ --to 2 -y", 1).stderr)
+        self.call("put new/key 1")
+        for _ in range(2):  # the second finds the key neither now nor then
+            self.call("undo --prefix new/ --to 4 -y")
 
     def check_authors(self) -> None:
         for line in "history {}", "revert {} -y":
@@ -167,9 +176,13 @@ class Stratactl(Case):
         self.check_selections()
         self.assertIn("Did you mean --prefix conf/?", self.call("limit set --prefix Conf/ --keys 9").stderr)
         self.assertEqual(self.call("limit set --prefix cont/ --keys 9").stderr, "")
-        self.assertRegex(self.call("undo --exact conf/color --exact conf/sise --to 3 --dry-run").stderr,
-                         r"^Warning: no key matches conf/sise, .* Did you mean conf/size\?\n$")
+        self.assertRegex(self.call("undo --exact conf/color --exact conf/sise --to 3 -y", 1).stderr,
+                         r"^Error: no key matches conf/sise, .* Did you mean conf/size\?\n$")
+        self.assertEqual(self.call("get conf/color --print-value-only").stdout, "red\n")
         self.check_deleted_keys()
+
+    def test_an_undo_of_unknown_keys_fails(self) -> None:
+        self.check_an_undo_of_unknown_keys_fails()
 
     def test_authors(self) -> None:
         self.check_authors()
@@ -183,14 +196,18 @@ class Stratactl(Case):
         self.check_budgets()
 
     def test_the_commands_of_etcdctl_hint_only_to_a_person(self) -> None:
-        for line, printed in ("get conf/", ""), ("del conf/", "0\n"), ("put greeting hello world", "OK\n"):
+        for line, printed in ("get conf/", ""), ("del conf/", "0\n"):
             done = self.call(line)
             self.assertEqual((done.stdout, done.stderr), (printed, ""))
         for line in "get conf/", "del conf/", "watch conf/":
             self.assertIn("Did you mean --prefix conf/,", self.on_terminal(line, until="?"))
-        self.assertIn('the value is only "hello"', self.on_terminal("put greeting hello world"))
         self.assertEqual(self.on_terminal("get conf/size"), "conf/size\r\n1\r\n")
         self.assertEqual(self.on_terminal("del conf/size"), "1\r\n")
+
+    def test_a_value_without_its_quotes_is_refused(self) -> None:
+        self.assertIn("put quotes around", self.call("put greeting hello world", 128).stderr)
+        self.assertEqual(self.call("get greeting").stdout, "")
+        self.call("put greeting 'hello world'")
 
     def test_a_hint_names_only_keys_that_the_user_may_read(self) -> None:
         for line in ("put Conf/secret 1 --by eve", "put conf-secret 1", "user add root:pw", "user grant-role root root",
@@ -199,9 +216,10 @@ class Stratactl(Case):
             self.call(line)
         self.assertIn("Conf/secret", self.call("--user root:pw history conf/secret").stderr)
         for line in "history {}", "diff {} --since 2", "get {} --at 4", "undo {} --to 2 --dry-run":
-            self.assertIn("Did you mean conf/color?", self.call("--user app:pw " + line.format("conf/Color")).stderr)
+            self.assertIn("Did you mean conf/color?",
+                          self.call("--user app:pw " + line.format("conf/Color"), None).stderr)
             for key in "conf/secret", "conf-secrets":
-                said = self.call("--user app:pw " + line.format(key)).stderr
+                said = self.call("--user app:pw " + line.format(key), None).stderr
                 self.assertIn("no key", said)
                 self.assertNotRegex(said, "Did you mean|Conf/")
         self.assertNotIn("eve", self.call("--user app:pw history --prefix conf/ --made-by Eve").stderr)
@@ -218,6 +236,7 @@ class Stratactl(Case):
         self.member = self.enterContext(server.Server(server.ETCD_3_5, level="3.5"))
         self.write_story()
         self.check_slips(["history {}", "diff {} --since 2", "undo {} --to 2 -y"], KEY_SLIPS)
+        self.check_an_undo_of_unknown_keys_fails()
 
 
 class Stratautl(Case):
@@ -239,6 +258,9 @@ class Stratautl(Case):
         self.check_slips(["keys --prefix {}", "del --prefix {}", "export --prefix {}", "export --history --prefix {}"],
                          PREFIX_SLIPS)
         self.check_deleted_keys()
+
+    def test_an_undo_of_unknown_keys_fails(self) -> None:
+        self.check_an_undo_of_unknown_keys_fails()
 
     def test_authors(self) -> None:
         self.check_authors()

@@ -282,7 +282,7 @@ class OnStrata(AnyServer, UndoCase):
                 ("does not take --all", 128, "--all", "--resume=plan"),
                 ("pass --temp-dir", 1, "--all", "--to-revision=1", f"--temp-dir={self.temp}/missing"),
                 ("revision 9 is in the future: the cluster is at revision 2", 1, "--all", "--to-revision=9"),
-                ("Warning: no key matches --prefix b", 0, "--prefix=b", "--to-revision=1"),
+                ("no key matches --prefix b", 1, "--prefix=b", "--to-revision=1"),
                 ("namespace b did not exist at revision 1", 0, "--namespace=b", "--to-revision=1")]:
             with self.subTest(pattern):
                 self.fails(pattern, *arguments, status=status)

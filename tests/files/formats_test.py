@@ -163,7 +163,7 @@ class InputTest(Case):
                 ('value("color") = red\n\n\n\n', "quoted value"),
                 ('value("color") = "red" && mod("a") > "0"\n\nput shade dark\n\n\n', "one comparison"),
                 ('value("color") = "red"\n\n\nput shade dark\n\nput shade none\n\n',
-                 "lines after line 5 are not read")]:
+                 "more text follows line 5")]:
             with self.subTest(text=text):
                 said = self.txn(text.encode())
                 self.assertIn(message, said)

@@ -1,9 +1,7 @@
 #include <memory>
 
-#include "base/text.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
-#include "cmd/ctl/keys/hints.h"
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/ctl/keys/ttl.h"
 
@@ -11,21 +9,19 @@ namespace strata::ctl {
 namespace {
 
 line::Outcome Put(Context& context, const PutOptions& options) {
+  // etcdctl ignores the other words, and stores a part of the value.
+  if (context.arguments.size() > 2 && !options.ignore_value) {
+    return line::Outcome::BadArguments(
+        "put takes one key and one value; put quotes around a key or value "
+        "that has spaces");
+  }
   etcdserverpb::PutRequest request;
   line::Outcome wrong =
       MakePut(options, context.arguments, context.in, &request);
   if (wrong.exit_code() != 0) return wrong;
   const auto answer = CallPut(context, request);
   if (!answer.ok()) return answer.status();
-  RETURN_IF_ERROR(context.output->Put(*answer));
-  if (context.arguments.size() > 2 && IsReadByPerson(context)) {
-    context.out->flush();
-    *context.err << "Warning: the value is only "
-                 << QuotedShort(request.value())
-                 << ", and the words after it were ignored; put quotes around "
-                    "a value that has spaces\n";
-  }
-  return {};
+  return context.output->Put(*answer);
 }
 
 }  // namespace

@@ -53,18 +53,16 @@ class TxnReader {
     });
   }
 
-  // A file's position is restored, for the next command of a script.
-  void WarnOfUnreadLines() {
-    if (in_ == &std::cin && !StdinEnds()) return;
-    const std::streampos position = in_->tellg();
-    const bool more = (*in_ >> std::ws).good();
-    in_->clear();
-    if (position != std::streampos(-1)) in_->seekg(position);
-    if (!more) return;
-    *context_.err << "Warning: the lines after line " << lines_
-                  << " are not read: that is the third empty line, which ends "
-                     "the transaction. Put exactly one empty line after each "
-                     "block.\n";
+  // An extra empty line shifts each later request into the wrong block.
+  line::Outcome RefuseUnreadLines() {
+    if (in_ == &std::cin && !StdinEnds()) return {};
+    if (!(*in_ >> std::ws).good()) return {};
+    return {InvalidArgumentError(
+                "more text follows line " + std::to_string(lines_) +
+                ", the third empty line, which ends the transaction, so "
+                "nothing was executed. Put exactly one empty line after each "
+                "block"),
+            line::Exit::kInvalidInput};
   }
 
  private:
@@ -126,8 +124,8 @@ line::Outcome Txn(Context& context, bool interactive) {
   etcdserverpb::TxnRequest request;
   TxnReader reader(context, interactive);
   line::Outcome unread = reader.Read(&request);
+  if (unread.exit_code() == 0) unread = reader.RefuseUnreadLines();
   if (unread.exit_code() != 0) return unread;
-  reader.WarnOfUnreadLines();
   const auto answer = CallTxn(context, request);
   if (!answer.ok()) return answer.status();
   return context.output->Txn(*answer);

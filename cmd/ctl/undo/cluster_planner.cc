@@ -20,9 +20,8 @@ namespace {
 
 constexpr uint64_t kKeysPerProgress = 256;
 // Of the keys and prefixes on the command line, this many are checked for a
-// match, and the first few without one get a suggestion.
+// match.
 constexpr size_t kCheckedNamesMax = 100;
-constexpr size_t kSuggestedNamesMax = 5;
 
 // Whether --only-deleted selects it. An interrupted undo may have brought it
 // back without its owners.
@@ -306,7 +305,7 @@ class ClusterPlanner {
     } else if (request_.temporary) {
       header_.ranges = std::move(ranges);
     }
-    if (!header_.has_gap) WarnOfUnknownKeys(compared > 0);
+    if (!header_.has_gap) RETURN_IF_ERROR(RefuseUnknownKeys(compared > 0));
     RETURN_IF_ERROR(compared == 0 && !header_.has_gap ? WarnUnlessObjectsExist()
                                                       : WarnOfUnknownNames());
     ASSIGN_OR_RETURN(const auto warnings,
@@ -350,7 +349,7 @@ class ClusterPlanner {
   }
 
   // Each key and prefix is checked by itself, to find one typo among several.
-  void WarnOfUnknownKeys(bool any_differs) {
+  Status RefuseUnknownKeys(bool any_differs) {
     const Selection& selection = request_.selection;
     std::vector<KeyBounds> named;
     named.reserve(selection.keys.size() + selection.prefixes.size());
@@ -358,17 +357,17 @@ class ClusterPlanner {
       named.push_back(KeyBounds::OfKey(key));
     for (const std::string& prefix : selection.prefixes)
       named.push_back(KeyBounds::OfPrefix(prefix));
-    if (any_differs && named.size() + selection.objects.size() == 1) return;
+    if (any_differs && named.size() + selection.objects.size() == 1)
+      return Status::Ok();
     named.resize(std::min(named.size(), kCheckedNamesMax));
-    size_t warned = 0;
     for (const KeyBounds& keys : named) {
       if (!history::HasNoKey(*now().db, keys) ||
           !history::HasNoKey(*past().db, keys, past().revision))
         continue;
-      header_.warnings.push_back(history::NoKeyToUndoText(
-          ++warned <= kSuggestedNamesMax ? cluster_.db() : nullptr, keys,
-          past().revision));
+      RETURN_IF_ERROR(
+          history::RefuseUnknownKeys(cluster_.db(), keys, past().revision));
     }
+    return Status::Ok();
   }
 
   // A diff leaves out the keys that were not written.

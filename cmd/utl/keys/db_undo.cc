@@ -164,9 +164,7 @@ line::Outcome UndoKeys(const Context& context, const UndoArguments& arguments) {
   if (done->changes.empty() && done->locks.empty() &&
       history::HasNoKey(*store, keys)) {
     context.out->flush();
-    *context.err << "Warning: "
-                 << history::NoKeyToUndoText(store.get(), keys, done->to)
-                 << "\n";
+    RETURN_IF_ERROR(history::RefuseUnknownKeys(store.get(), keys, done->to));
   }
   RETURN_IF_ERROR(store->Close());
   if (done->complete || options.dry_run) return {};
