@@ -46,8 +46,7 @@ AutoCompaction::AutoCompaction(const AutoCompactionOptions& keep, Deps deps)
       deps_(std::move(deps)),
       times_path_(JoinPath(deps_.member_dir, server::layout::kRetention)),
       sizes_path_(JoinPath(deps_.member_dir, server::layout::kHistorySizes)),
-      age_(deps_.node->store(), keep.keep_age, deps_.node_loop,
-           OrStderr(deps_.logger)),
+      age_(deps_.node->store(), keep.keep_age, OrStderr(deps_.logger)),
       times_(keep.keep_age),
       sizes_(deps_.node->store(), static_cast<uint64_t>(keep.keep_bytes)),
       last_compaction_(deps_.node_loop->Now()),
@@ -189,7 +188,7 @@ Revision AutoCompaction::OldestByAgeAndCount() {
   const Revision by_count =
       deps_.node->store()->revision() - keep_.keep_revisions;
   if (!by_age()) return by_count;
-  const std::optional<int64_t> now = deps_.node->CheckedWallNow();
+  const std::optional<int64_t> now = deps_.node->AgingNow(keep_.keep_age);
   if (!now) return {};
   return std::min(by_count,
                   std::max(ExpiredByTimes(*now), times_.Expired(*now)));

@@ -63,6 +63,17 @@ bool ClockPoller::HasJumped() const {
              ClusterClock::kTolerance;
 }
 
+std::optional<int64_t> ClockPoller::AgingNow(Duration age) const {
+  return CheckedWallNow().transform([&](int64_t wall_now) {
+    return steps_.WithoutSteps(loop_->Now(), wall_now, age);
+  });
+}
+
+void ClockPoller::WatchForSteps() {
+  if (const std::optional<int64_t> wall_now = CheckedWallNow())
+    steps_.Observe(loop_->Now(), *wall_now);
+}
+
 void ClockPoller::AwaitChecked(Done done) {
   if (IsChecked()) return done(Status::Ok());
   MutexLock lock(&mutex_);
@@ -164,6 +175,7 @@ void ClockPoller::EndRound() {
     }
     waiting.swap(waiting_);
   }
+  WatchForSteps();
   // The clock may have jumped during the round.
   for (Done& done : waiting) {
     outcome.ok() ? AwaitChecked(std::move(done)) : done(outcome);

@@ -11,6 +11,7 @@
 
 #include "base/mutex.h"
 #include "base/status.h"
+#include "server/members/clock_steps.h"
 #include "server/members/member_context.h"
 #include "server/node/proposals.h"
 
@@ -44,6 +45,10 @@ class ClockPoller {
   std::optional<int64_t> CheckedWallNow() const {
     return IsChecked() ? std::optional(member_->wall.WallNow()) : std::nullopt;
   }
+  // The same without the steps ahead that would make history older than `age`.
+  std::optional<int64_t> AgingNow(Duration age) const;
+  // Lets AgingNow see any step from now on, if the clock is checked.
+  void WatchForSteps();
   // Calls `done`, immediately or on the loop, once the clock is checked, or
   // with the error of a round that could not check it.
   void AwaitChecked(Done done);
@@ -88,6 +93,7 @@ class ClockPoller {
   const std::shared_ptr<std::atomic<bool>> stopped_ =
       std::make_shared<std::atomic<bool>>(false);
   std::atomic<Duration> skew_ = Duration::zero();
+  mutable ClockSteps steps_;  // of the checked clock
 
   // Bound to the loop.
   bool started_ = false;

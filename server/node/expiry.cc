@@ -53,6 +53,7 @@ Expiry::Expiry(MemberContext* member, engine::Store* store,
 
 // A member that is alone may have no thread yet, and needs none for this.
 void Expiry::Start() {
+  clocks_.WatchForSteps();
   if (role() == Expirer::Role::kAlone) return expirer_.Start();
   clocks_.Start();
   if (had_deadlines_) member_->world.loop->Post([this] { expirer_.Start(); });

@@ -56,7 +56,7 @@ Keeper::Keeper(MemberContext* member, engine::Store* store,
       logger_(member->world.discard_logger != nullptr
                   ? member->world.discard_logger
                   : member->world.logger),
-      jumps_(std::make_unique<ClockJumpWatch>()),
+      downtime_(std::make_unique<DowntimeWatch>()),
       support_(member, Feature::kKeptHistory),
       agreement_(member->self, member->world.logger) {
   const MutexLock lock(&anchor_->mutex);
@@ -161,7 +161,7 @@ void Keeper::ChangeRule(KeepChange change, const Done& done) {
                .RuleOf(next.prefix)
                .rule;
   }
-  if (const std::optional<int64_t> now = clocks_->CheckedWallNow()) {
+  if (const std::optional<int64_t> now = clocks_->AgingNow(next.age)) {
     const auto trim = engine::TrimByAge(*store_->Pin()->keyspace(), next,
                                         {Revision(1)}, *now);
     if (!trim.ok()) return done(trim.status());
@@ -357,13 +357,13 @@ void Keeper::ReleasePages() {
   });
 }
 
-void Keeper::WarnOfClockJump(const engine::keep::Trim& trim) {
+void Keeper::WarnOfDowntime(const engine::keep::Trim& trim) {
   const std::optional<Duration> gap =
-      jumps_->GapAfter(*store_, trim.floor.revision, trim.rule.age);
+      downtime_->GapAfter(*store_, trim.floor.revision, trim.rule.age);
   if (!gap) return;
   logger_->Warn(
-      "the clock has jumped ahead, or the store was unused, for longer than a "
-      "rule's age, so its history is about to be discarded",
+      "by the clock, the store was stopped for longer than a rule's age, so "
+      "its history is about to be discarded",
       {{"prefix", Printable(trim.rule.prefix, 256)},
        {"gap", DurationText(*gap)},
        {"advice", "if the clock is wrong, correct it and restore a backup"}});
@@ -374,7 +374,7 @@ Status Keeper::AddDueTrims(const engine::PinnedReader& reader,
   const std::optional<int64_t> now = clocks_->CheckedWallNow();
   const bool ages = now && (*now >= next_aging_ ||
                             *now < next_aging_ - kAgingPeriodMax.count());
-  if (ages) jumps_->Observe(*now, *member_->world.background);
+  if (ages) downtime_->Observe(*now);
   const bool disk_full = NeedsDiskSpace();
   Duration period = kAgingPeriodMax;
   for (const engine::keep::Region& region : kept.policy().regions) {
@@ -383,15 +383,16 @@ Status Keeper::AddDueTrims(const engine::PinnedReader& reader,
     if (oldest.revision >= kept.policy().Base(kept.compacted())) continue;
     period = std::min(period, engine::TrimInterval(region.rule));
     std::optional<engine::keep::Trim> trim;
-    if (ages) {
+    if (const auto aging_now =
+            ages ? clocks_->AgingNow(region.rule.age) : std::nullopt) {
       ASSIGN_OR_RETURN(trim, engine::TrimByAge(*reader.keyspace(), region.rule,
-                                               oldest, *now));
+                                               oldest, *aging_now));
     }
     if (!trim) {
       RETURN_IF_ERROR(AddCut(kept, region, disk_full, change));
       continue;
     }
-    if (kept.progress().UsageOf(region.owner).bytes > 0) WarnOfClockJump(*trim);
+    if (kept.progress().UsageOf(region.owner).bytes > 0) WarnOfDowntime(*trim);
     change->trims.push_back(*std::move(trim));
   }
   if (ages) next_aging_ = *now + period.count();

@@ -23,11 +23,11 @@ class Store;         // engine/store/store.h
 
 namespace strata::server {
 
-class Auth;            // server/auth/auth.h
-class ClockJumpWatch;  // server/state/history_age.h
-class ClockPoller;     // server/node/clock_poller.h
-class Expirer;         // server/node/expirer.h
-class Proposals;       // server/node/proposals.h
+class Auth;           // server/auth/auth.h
+class DowntimeWatch;  // server/state/history_age.h
+class ClockPoller;    // server/node/clock_poller.h
+class Expirer;        // server/node/expirer.h
+class Proposals;      // server/node/proposals.h
 
 // Proposes a member's changes of kept history: users' rules and purges and,
 // while it leads, the floors that ages, budgets and a full disk call for.
@@ -101,7 +101,7 @@ class Keeper {
   bool FreedSpaceStays(int64_t space, uint64_t tolerance);
   void ReleaseTrimmedPages();
   void ReleasePages();
-  void WarnOfClockJump(const engine::keep::Trim& trim);
+  void WarnOfDowntime(const engine::keep::Trim& trim);
   Status AddDueTrims(const engine::PinnedReader& reader,
                      const engine::KeptState& kept, KeepChange* change);
   Status AddCut(const engine::KeptState& kept,
@@ -115,7 +115,7 @@ class Keeper {
   const ClockPoller* const clocks_;
   Expirer* const expirer_;
   Logger* const logger_;
-  const std::unique_ptr<ClockJumpWatch> jumps_;  // only Look uses it
+  const std::unique_ptr<DowntimeWatch> downtime_;  // only Look uses it
   FeatureSupport support_;
   RuleAgreement agreement_;  // bound to the background loop
   std::atomic<bool> comparing_ = false;

@@ -191,9 +191,11 @@ class Node {
   // A read of the current revision must wait for it, after ReadIndex.
   virtual Expirer* expirer() = 0;
   virtual Keeper* keeper() = 0;  // rules and purges
-  // The time by which history ages, as Loop::WallNow. None while it has to be
-  // compared with the other members' clocks. Any thread.
+  // The member's time, as Loop::WallNow. None while it has to be compared with
+  // the other members' clocks. Any thread.
   virtual std::optional<int64_t> CheckedWallNow() const = 0;
+  // The same, to find the history that is older than `age`; see ClockSteps.
+  virtual std::optional<int64_t> AgingNow(Duration age) const = 0;
   // Notified of every applied change. Its streams must end before the node.
   virtual engine::WatchHub* watch_hub() = 0;
   virtual MemberId member_id() const = 0;

@@ -165,6 +165,9 @@ class NodeImpl final : public Node {
   std::optional<int64_t> CheckedWallNow() const override {
     return expiry_.clocks()->CheckedWallNow();
   }
+  std::optional<int64_t> AgingNow(Duration age) const override {
+    return expiry_.clocks()->AgingNow(age);
+  }
   engine::WatchHub* watch_hub() override { return watch_hub_.get(); }
   MemberId member_id() const override { return member_->self; }
   bool is_learner() const override { return member_->IsLearner(); }

@@ -33,10 +33,10 @@ void Workers::StartCompactor() {
                    member->EstablishedTerm() != Term();
           },
           [store = store_, clocks = clocks_,
+           period = member_->options.auto_compaction.period,
            age = HistoryAge(store_, member_->options.auto_compaction.period,
-                            member_->world.loop,
                             member_->world.logger)]() mutable {
-            const std::optional<int64_t> now = clocks->CheckedWallNow();
+            const std::optional<int64_t> now = clocks->AgingNow(period);
             const Revision keep = now ? age.OldestToKeep(*now) : Revision();
             return keep > std::max(store->retained_revision(), Revision(1))
                        ? keep

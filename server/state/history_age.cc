@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <utility>
 
 #include "base/text.h"
 #include "engine/index/time_table.h"
@@ -14,8 +13,8 @@
 namespace strata::server {
 namespace {
 
-// With a short retention, an ordinary pause would look like a jump.
-constexpr Duration kShortestClockJump = std::chrono::hours(1);
+// With a short retention, an ordinary pause would be reported.
+constexpr Duration kShortestDowntime = std::chrono::hours(1);
 
 // The longest time without a write that begins at or after the compacted
 // revision `from`, and before the time `until`.
@@ -49,22 +48,17 @@ std::optional<Timestamp> TimeOfRevision(const engine::Store& store,
   return stamp.ok() ? stamp->time() : std::nullopt;
 }
 
-void ClockJumpWatch::Observe(int64_t wall_now, const Loop& loop) {
+void DowntimeWatch::Observe(int64_t wall_now) {
   now_ = engine::TimestampOf(std::max<int64_t>(wall_now, 0));
-  const Duration offset = now_.time_since_epoch() - loop.Now();
-  if (std::exchange(reported_, false)) step_ = {};
-  const auto before = std::exchange(offset_, offset);
-  const Duration step = before ? offset - *before : Duration::max();
-  if (step <= kShortestClockJump) return;
-  step_ = std::max(step_, step);
-  stepped_to_ = now_;
+  if (!started_) started_ = now_;
+  if (reported_) started_ = Timestamp();  // before every pause
 }
 
-std::optional<Duration> ClockJumpWatch::GapAfter(const engine::Store& store,
-                                                 Revision oldest_kept,
-                                                 Duration age) {
-  const Duration jump = std::max(age, kShortestClockJump);
-  if (step_ <= jump) return std::nullopt;
+std::optional<Duration> DowntimeWatch::GapAfter(const engine::Store& store,
+                                                Revision oldest_kept,
+                                                Duration age) {
+  const Duration longest = std::max(age, kShortestDowntime);
+  const Timestamp started = started_.value_or(Timestamp());
   const auto reader = store.Pin();
   const engine::KeptState kept(*reader->keyspace());
   const auto time_of = [&](Revision revision) {
@@ -73,6 +67,7 @@ std::optional<Duration> ClockJumpWatch::GapAfter(const engine::Store& store,
     return engine::Stamp{.micros = micros}.time().value_or(now_);
   };
   const Timestamp before = time_of(oldest_kept);
+  if (started - before <= longest) return std::nullopt;
   const Timestamp after = time_of(oldest_kept + 1);
   // If either revision is compacted, its time comes from kept history, which
   // lists only the changes of kept keys. A long interval there may just mean
@@ -84,7 +79,7 @@ std::optional<Duration> ClockJumpWatch::GapAfter(const engine::Store& store,
   const Duration gap =
       is_exact ? after - before
                : LongestCompactedGap(*reader->keyspace(), oldest_kept, after);
-  if (gap <= jump || stepped_to_ - before <= jump) return std::nullopt;
+  if (gap <= longest) return std::nullopt;
   reported_ = true;
   return std::chrono::floor<std::chrono::seconds>(gap);
 }
@@ -97,11 +92,11 @@ Revision HistoryAge::OldestToKeep(int64_t wall_now) {
   if (!aged.ok()) return {};  // the store has reported the damage
   const Revision keep = *aged;
 
-  jumps_.Observe(wall_now, *loop_);
+  downtime_.Observe(wall_now);
   if (keep <= std::max(store_->retained_revision(), Revision(1))) return keep;
-  if (const auto gap = jumps_.GapAfter(*store_, keep, age_)) {
+  if (const auto gap = downtime_.GapAfter(*store_, keep, age_)) {
     logger_->Warn(
-        "the clock has jumped ahead, or the store was unused, for longer than "
+        "by the clock, the store was stopped for longer than "
         "the retention, so all earlier history is about to be compacted, "
         "except what rules keep; if the clock is wrong, correct it and restore "
         "a backup",

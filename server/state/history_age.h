@@ -5,7 +5,6 @@
 #include <optional>
 
 #include "base/logger.h"
-#include "base/loop.h"
 #include "base/types.h"
 #include "engine/store/store.h"
 
@@ -15,24 +14,22 @@ namespace strata::server {
 std::optional<Timestamp> TimeOfRevision(const engine::Store& store,
                                         Revision revision);
 
-// Notices that a jump of the wall clock has made history too old.
-class ClockJumpWatch {
+// Notices that history has become too old while the store was stopped. The
+// store cannot tell that from a clock that was set ahead in the meantime.
+class DowntimeWatch {
  public:
-  // Call before each decision. Time that passes between two calls is no jump.
-  // Before the first, a jump cannot be told from a store that was closed.
-  void Observe(int64_t wall_now, const Loop& loop);
+  // Call before each decision. The first call counts as the store's start.
+  void Observe(int64_t wall_now);
   // Returns how long no write occurred after the revision `oldest_kept`, if
-  // that pause exceeds `age` and may be a jump of the clock. History may be
-  // discarded long after a jump, at the next compaction. So the largest jump is
-  // remembered until this function has reported it once.
+  // that pause exceeded `age` before the start. History may be discarded long
+  // after that, at the next compaction. So the start is remembered until one
+  // decision has reported it.
   std::optional<Duration> GapAfter(const engine::Store& store,
                                    Revision oldest_kept, Duration age);
 
  private:
   Timestamp now_;
-  std::optional<Duration> offset_;  // the wall clock minus the monotonic one
-  Duration step_ = {};              // the largest jump ahead of offset_
-  Timestamp stepped_to_;
+  std::optional<Timestamp> started_;
   bool reported_ = false;
 };
 
@@ -41,21 +38,19 @@ class ClockJumpWatch {
 class HistoryAge {
  public:
   // The pointers outlive this object.
-  HistoryAge(const engine::Store* store, Duration age, const Loop* loop,
-             Logger* logger)
-      : store_(store), age_(age), loop_(loop), logger_(logger) {}
+  HistoryAge(const engine::Store* store, Duration age, Logger* logger)
+      : store_(store), age_(age), logger_(logger) {}
 
   // The revision that was current `age` before `wall_now`, or an earlier one
   // where the times leave a doubt. It reads a summary of the whole history.
-  // Warns if a gap in the times has made all that precedes it too old.
+  // Warns if a downtime has made all that precedes it too old.
   Revision OldestToKeep(int64_t wall_now);
 
  private:
   const engine::Store* const store_;
   const Duration age_;
-  const Loop* const loop_;
   Logger* const logger_;
-  ClockJumpWatch jumps_;
+  DowntimeWatch downtime_;
 };
 
 }  // namespace strata::server

@@ -46,21 +46,39 @@ class YearTest(stores.Case):
                     db.put(b"session/%d" % number, os.urandom(2000))
         with self.open() as db:
             self.expect_history(db, revisions, today=500, oldest=130)  # which was replaced 360 days ago
-            clock.value = 700  # while the store is open and idle
+        clock.value = 700
+        with self.open() as db:
             self.expect_history(db, revisions, today=700, oldest=330)
             self.assertRaises(strata.CompactedError, db.get, b"counter", revision=revisions[480])
             self.assertLess(db.stats().live_bytes, 400_000)  # of 2 MB written
 
-    def test_a_jump_past_the_age_is_reported(self) -> None:
+    def test_only_a_step_that_the_store_has_not_seen_ages_its_history(self) -> None:
         clock = ctypes.c_long.in_dll(ctypes.CDLL(None), "simulated_days")
+
+        def versions() -> dict[bytes, int]:
+            return {rule.prefix: rule.versions for rule in db.keep_rules()}
+
+        def is_gone(key: bytes, revision: int) -> bool:
+            try:
+                db.get(key, revision=revision)
+            except strata.CompactedError:
+                return True
+            return False
+
         with strata.open(self.folder / "db") as db:
             db.keep(b"conf/", age=365 * DAY)
+            db.keep(b"short/", age=2)
             db.put(b"conf/a", b"1")
             db.compact(db.put(b"conf/a", b"2").revision)
-            self.wait_until(lambda: db.keep_rules()[0].versions == 1)
-            with self.assertLogs("strata", "WARNING") as logs:
-                clock.value += 400
-                self.wait_until(lambda: any("longer than a rule's age" in line for line in logs.output))
+            self.wait_until(lambda: versions()[b"conf/"] == 1)
+            clock.value += 400
+            # The rules age together, so the short one shows that the store has looked at its clock.
+            first = db.put(b"short/a", b"1").revision
+            db.compact(db.put(b"short/a", b"2").revision)
+            self.wait_until(lambda: is_gone(b"short/a", first))
+            self.assertEqual([b"2", b"1"], [change.value for change in db.history(b"conf/a")])
+        with self.assertLogs("strata", "WARNING") as logs, strata.open(self.folder / "db"):
+            self.wait_until(lambda: any("longer than a rule's age" in line for line in logs.output))
 
     def expect_history(self, db: strata.Db, revisions: dict[int, int], today: int, oldest: int) -> None:
         kept = [day for day in reversed(DAYS) if day >= oldest]

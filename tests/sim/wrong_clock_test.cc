@@ -152,45 +152,60 @@ TEST(RetentionTest, RestartsDoNotPostponeIt) {
   EXPECT_EQ(member->store()->compact_revision(), Revision(3));
 }
 
-TEST(RetentionTest, WarnsOfAJumpButNotOfTimeThatPasses) {
+TEST(RetentionTest, WarnsOfADowntimeButNotOfTimeThatPasses) {
   Cluster cluster({.members = 1});
   ASSERT_EQ(cluster.StartAll(), Status::Ok());
   Member& member = cluster.member(0);
   const Revision last = cluster.Put(&member, "k", "v").value();
-  SimWorld world;
-  const auto loop = world.NewLoop("clock");
   const int64_t later = member.WallNow() + Duration(48h).count();
-  for (const bool jumps : {false, true}) {
+  for (const bool runs : {false, true}) {
     RecordingLogger logger;
-    server::HistoryAge age(member->store(), 24h, loop.get(), &logger);
-    EXPECT_EQ(age.OldestToKeep(member.WallNow()), Revision(1));
-    if (!jumps) world.RunFor(48h);
+    server::HistoryAge age(member->store(), 24h, &logger);
+    if (runs) {
+      EXPECT_EQ(age.OldestToKeep(member.WallNow()), Revision(1));
+    }
     EXPECT_EQ(age.OldestToKeep(later), last);
     EXPECT_EQ(age.OldestToKeep(later), last);
-    EXPECT_EQ(logger.Count("the clock has jumped"), jumps ? 1 : 0);
+    EXPECT_EQ(logger.Count("by the clock, the store was stopped"),
+              runs ? 0 : 1);
   }
 }
 
-// A rule discards only versions that are compacted. So a jump of the clock can
-// make it discard versions too early long after the jump, and the store must
-// remember the jump until then.
-TEST(RetentionTest, RemembersAJumpUntilACompactedRevisionAgesByIt) {
+// No majority outvotes the step, and the member that leads afterwards has only
+// followed before.
+TEST(RetentionTest, AStepOfAllClocksMakesNoHistoryOlder) {
+  for (const size_t members : {1, 3}) {
+    Cluster cluster({.members = members, .node = KeepingAMinute()});
+    ASSERT_EQ(cluster.StartAll(), Status::Ok());
+    cluster.RunFor(6s);
+    Member* leader = cluster.WaitForLeader();
+    CHECK_OK(cluster.Put(leader, "k", "old"));
+    const Revision last = cluster.Put(leader, "k", "new").value();
+    for (size_t i = 0; i < members; ++i) cluster.member(i).SetClockError(48h);
+    if (members > 1) leader->Kill();
+    cluster.RunFor(40s);
+    leader = cluster.WaitForLeader();
+    EXPECT_LE((*leader)->store()->compact_revision(), Revision(1));
+    cluster.RunFor(2min);
+    EXPECT_EQ((*leader)->store()->compact_revision(), last);
+  }
+}
+
+// A rule discards only versions that are compacted. So a downtime can make it
+// discard versions long after the start, and the store must remember the
+// downtime until then.
+TEST(RetentionTest, RemembersADowntimeUntilACompactedRevisionAgesByIt) {
   Cluster cluster({.members = 1});
   ASSERT_EQ(cluster.StartAll(), Status::Ok());
   Member& member = cluster.member(0);
   member->keeper()->Set({"", Duration::max()}, [](auto&) {});
   cluster.RunFor(10s);
-  SimWorld world;
-  const auto loop = world.NewLoop("clock");
-  server::ClockJumpWatch watch;
+  server::DowntimeWatch watch;
   const Revision before = cluster.Put(&member, "k", "v").value();
-  watch.Observe(member.WallNow(), *loop);
   member.SetClockError(48h);
-  watch.Observe(member.WallNow(), *loop);
-  member.SetClockError(50h);  // a smaller jump must not hide the first
   Revision last;
   for (int i = 0; i < 600; ++i) {  // a compaction drops whole blocks of times
-    watch.Observe(member.WallNow(), *loop);
+    watch.Observe(member.WallNow());
     last = cluster.Put(&member, "k", "v").value();
   }
   CHECK_OK(cluster.Propose(&member, requests::Compact(last.value())));
@@ -201,9 +216,9 @@ TEST(RetentionTest, RemembersAJumpUntilACompactedRevisionAgesByIt) {
 }
 
 // After a restart, a long interval between two recorded times may have been a
-// jump of the clock. Here only the keys with a rule were idle, while other keys
-// were written all along, so the store must not suspect a jump.
-TEST(RetentionTest, TakesNoPauseOfTheKeptKeysForAJump) {
+// downtime. Here only the keys with a rule were idle, while other keys
+// were written all along, so the store must not suspect one.
+TEST(RetentionTest, TakesNoPauseOfTheKeptKeysForADowntime) {
   Cluster cluster({.members = 1});
   ASSERT_EQ(cluster.StartAll(), Status::Ok());
   Member& member = cluster.member(0);
@@ -217,9 +232,8 @@ TEST(RetentionTest, TakesNoPauseOfTheKeptKeysForAJump) {
   const Revision last = cluster.Put(&member, "kept", "v").value();
   CHECK_OK(cluster.Propose(&member, requests::Compact(last.value())));
   cluster.RunFor(10s);
-  SimWorld world;
-  server::ClockJumpWatch watch;
-  watch.Observe(member.WallNow(), *world.NewLoop("clock"));
+  server::DowntimeWatch watch;
+  watch.Observe(member.WallNow());
   EXPECT_EQ(watch.GapAfter(*member->store(), before, 24h), std::nullopt);
 }
 
