@@ -19,6 +19,7 @@
 #include "proto/rpc.pb.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/grpc/grpc_server.h"
+#include "rpc/http/access.h"
 #include "rpc/http/server.h"
 #include "rpc/monitor/call_stats.h"
 #include "rpc/monitor/metric_families.h"
@@ -89,6 +90,7 @@ class GrpcProxyImpl : public GrpcProxy {
     if (mux_ != nullptr) mux_->Shutdown();
     if (grpc_ != nullptr) grpc_->Shutdown(grace);
     if (http_ != nullptr) http_->Shutdown(grace);
+    if (metrics_ != nullptr) metrics_->Shutdown(grace);
   }
 
  private:
@@ -137,7 +139,11 @@ class GrpcProxyImpl : public GrpcProxy {
     for (rpc::HttpRoute& route : paths_->Routes()) {
       routes.push_back(std::move(route));
     }
-    http_ = rpc::HttpServer::New(http_threads_.threads(), std::move(routes));
+    http_ = rpc::HttpServer::New(http_threads_.threads(),
+                                 rpc::WithoutPages(std::move(routes)));
+    // These addresses may lack TLS, so they must not serve the API.
+    metrics_ = rpc::HttpServer::New(http_threads_.threads(),
+                                    rpc::WithoutPages(paths_->Routes()));
     std::vector<rpc::PortMuxAddress> addresses = {
         {.address = options_.listen_address,
          .grpc = grpc_.get(),
@@ -146,7 +152,7 @@ class GrpcProxyImpl : public GrpcProxy {
          .tls = options_.tls}};
     for (const auto& [address, tls] : options_.metrics) {
       addresses.push_back({.address = address,
-                           .http = http_.get(),
+                           .http = metrics_.get(),
                            .plain = tls == nullptr,
                            .tls = tls});
     }
@@ -229,6 +235,7 @@ class GrpcProxyImpl : public GrpcProxy {
   std::unique_ptr<proxy::HttpPaths> paths_;
   std::unique_ptr<rpc::GrpcServer> grpc_;
   std::unique_ptr<rpc::HttpServer> http_;
+  std::unique_ptr<rpc::HttpServer> metrics_;
   std::unique_ptr<rpc::PortMux> mux_;
 };
 

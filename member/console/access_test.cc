@@ -94,7 +94,8 @@ class ConsoleAccessTest : public testing::Test {
                               .writes = true},
                              routes);
     std::ranges::copy(console_, std::back_inserter(routes));
-    routes_ = rpc::WithAccess({}, std::move(routes), kConsolePath);
+    routes_ =
+        rpc::WithAccess({.origins = {"*"}}, std::move(routes), kConsolePath);
   }
 
   // Returns as soon as a stream has its first message.

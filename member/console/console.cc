@@ -8,7 +8,6 @@
 #include <string_view>
 #include <utility>
 
-#include "base/strings.h"
 #include "member/console/answer.h"
 #include "member/console/cluster_routes.h"
 #include "member/console/key_routes.h"
@@ -16,6 +15,7 @@
 #include "member/console/prefix_route.h"
 #include "member/console/report_routes.h"
 #include "member/console/rule_route.h"
+#include "rpc/http/access.h"
 #include "rpc/http/text.h"
 #include "server/auth/auth.h"
 
@@ -37,30 +37,6 @@ rpc::HttpRoute Refusal(std::string path, uint64_t max_body_bytes,
             const rpc::HttpReply& reply) { reply(rpc::TextError(403, why)); });
 }
 
-// Whether `origin` is "scheme://" followed by `hosts`, or by the first of them
-// after several proxies. "null" never is. An origin omits the default port.
-bool IsOriginOf(const std::string& origin, const std::string* hosts) {
-  const size_t scheme_end = origin.find("://");
-  if (hosts == nullptr || scheme_end == std::string::npos) return false;
-  const std::string host = Lower(Trimmed(hosts->substr(0, hosts->find(','))));
-  const std::string authority = Lower(origin.substr(scheme_end + 3));
-  return host == authority ||
-         host == authority + (origin.starts_with("https") ? ":443" : ":80");
-}
-
-// Browsers send Sec-Fetch-Site only to https and to localhost. Elsewhere they
-// send Origin with every request that can write or whose response a foreign
-// page could read. A page cannot set Host, and X-Forwarded-Host only after a
-// CORS preflight, which fails here.
-bool IsForeign(const rpc::HttpRequest& request) {
-  if (const std::string* const site = request.Find("Sec-Fetch-Site")) {
-    return *site != "same-origin" && *site != "none";
-  }
-  const std::string* const origin = request.Find("Origin");
-  return origin != nullptr && !IsOriginOf(*origin, request.Find("Host")) &&
-         !IsOriginOf(*origin, request.Find("X-Forwarded-Host"));
-}
-
 rpc::HttpRoute ForOwnPage(rpc::HttpRoute route) {
   const auto refusal = std::make_shared<const rpc::HttpRoute>(
       Refusal(route.path, route.max_body_bytes,
@@ -70,7 +46,7 @@ rpc::HttpRoute ForOwnPage(rpc::HttpRoute route) {
   route.open = [served = std::move(route.open), refusal](
                    rpc::HttpRequest request,
                    std::shared_ptr<rpc::HttpSink> sink) {
-    return IsForeign(request)
+    return rpc::IsFromOtherSite(request)
                ? refusal->open(std::move(request), std::move(sink))
                : served(std::move(request), std::move(sink));
   };

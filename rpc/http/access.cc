@@ -5,16 +5,13 @@
 #include <string_view>
 #include <utility>
 
+#include "base/strings.h"
 #include "rpc/http/text.h"
 
 namespace strata::rpc {
 namespace {
 
 using Headers = std::vector<HttpRequest::Header>;
-
-bool AllowsAll(const std::set<std::string>& names) {
-  return names.empty() || names.contains("*");
-}
 
 // "localhost" of "localhost:2379", "::1" of "[::1]:2379".
 std::string HostName(std::string_view host) {
@@ -24,10 +21,48 @@ std::string HostName(std::string_view host) {
   return std::string(host.substr(0, host.find(':')));
 }
 
+// Whether `origin` is "scheme://" followed by `hosts`, or by the first of them
+// after several proxies. "null" never is. An origin omits the default port.
+bool IsOriginOf(const std::string& origin, const std::string* hosts) {
+  const size_t scheme_end = origin.find("://");
+  if (hosts == nullptr || scheme_end == std::string::npos) return false;
+  const std::string host = Lower(Trimmed(hosts->substr(0, hosts->find(','))));
+  const std::string authority = Lower(origin.substr(scheme_end + 3));
+  return host == authority ||
+         host == authority + (origin.starts_with("https") ? ":443" : ":80");
+}
+
+// Whether a stranger's DNS server could resolve `name`. It cannot resolve an
+// address, a name without a domain, or a name below "localhost".
+bool IsPublicName(const std::string& name) {
+  return name.contains('.') && !name.contains(':') &&
+         name.find_first_not_of("0123456789.") != std::string::npos &&
+         !Lower(name).ends_with(".localhost");
+}
+
+// Whether a browser on this machine has sent the request for a page that it got
+// over plain HTTP. Browsers send Sec-Fetch-Site only over https and to local
+// names, so with a public name it has come through a proxy that ends TLS.
+bool IsOfLocalPlainPage(const HttpRequest& request) {
+  const std::string peer = HostName(request.peer);
+  if (!peer.starts_with("127.") && !peer.starts_with("::ffff:127.") &&
+      peer != "::1") {
+    return false;
+  }
+  if (const std::string* const origin = request.Find("Origin")) {
+    return !origin->starts_with("https://");
+  }
+  const std::string* const agent = request.Find("User-Agent");
+  return request.Find("Sec-Fetch-Site") == nullptr && agent != nullptr &&
+         agent->starts_with("Mozilla/");
+}
+
 bool AllowsHost(const HttpAccess& access, const HttpRequest& request) {
-  if (request.tls || AllowsAll(access.hosts)) return true;
+  if (request.tls || access.hosts.contains("*")) return true;
   const std::string* const host = request.Find("Host");
-  return host != nullptr && access.hosts.contains(HostName(*host));
+  const std::string name = host == nullptr ? "" : HostName(*host);
+  if (!access.hosts.empty()) return access.hosts.contains(name);
+  return !IsPublicName(name) || !IsOfLocalPlainPage(request);
 }
 
 HttpResponse RefuseHost(const HttpRequest& request) {
@@ -45,7 +80,7 @@ HttpResponse RefuseHost(const HttpRequest& request) {
 // The CORS headers for a request's origin; none if that is not allowed.
 Headers CorsHeaders(const HttpAccess& access, const HttpRequest& request) {
   std::string origin = "*";
-  if (!AllowsAll(access.origins)) {
+  if (!access.origins.contains("*")) {
     const std::string* const own = request.Find("Origin");
     if (own == nullptr || !access.origins.contains(*own)) return {};
     origin = *own;
@@ -92,6 +127,19 @@ class HeaderSink : public HttpSink {
 
 }  // namespace
 
+// Browsers send Sec-Fetch-Site only to https and to localhost. Elsewhere they
+// send Origin with every request that can write or whose response a foreign
+// page could read. A page cannot set Host, and X-Forwarded-Host only after a
+// CORS preflight, which fails for another site.
+bool IsFromOtherSite(const HttpRequest& request) {
+  if (const std::string* const site = request.Find("Sec-Fetch-Site")) {
+    return *site != "same-origin" && *site != "none";
+  }
+  const std::string* const origin = request.Find("Origin");
+  return origin != nullptr && !IsOriginOf(*origin, request.Find("Host")) &&
+         !IsOriginOf(*origin, request.Find("X-Forwarded-Host"));
+}
+
 std::vector<HttpRoute> WithAccess(HttpAccess access,
                                   std::vector<HttpRoute> routes,
                                   const std::string& no_cors_path) {
@@ -111,11 +159,21 @@ std::vector<HttpRoute> WithAccess(HttpAccess access,
       if (!AllowsHost(*shared, request)) {
         return ReplyAfterBody(std::move(sink), RefuseHost(request));
       }
+      Headers cors;
+      if (!IsAtOrBelow(request.path, no_cors_path)) {
+        cors = CorsHeaders(*shared, request);
+        // Without an Origin, another site can only link to a path.
+        if (cors.empty() && request.Find("Origin") != nullptr &&
+            IsFromOtherSite(request)) {
+          return ReplyAfterBody(
+              std::move(sink),
+              TextError(403,
+                        "the page of another site may not send requests here; "
+                        "to allow it, list its origin in stratad's --cors"));
+        }
+      }
       auto with_headers =
-          std::make_shared<HeaderSink>(IsAtOrBelow(request.path, no_cors_path)
-                                           ? Headers()
-                                           : CorsHeaders(*shared, request),
-                                       std::move(sink));
+          std::make_shared<HeaderSink>(std::move(cors), std::move(sink));
       if (request.method == "OPTIONS") {
         return ReplyAfterBody(std::move(with_headers), HttpResponse{});
       }
@@ -128,6 +186,23 @@ std::vector<HttpRoute> WithAccess(HttpAccess access,
         }
       }
       return served(std::move(request), std::move(with_headers));
+    };
+  }
+  return routes;
+}
+
+std::vector<HttpRoute> WithoutPages(std::vector<HttpRoute> routes) {
+  for (HttpRoute& route : routes) {
+    route.open = [served = std::move(route.open)](
+                     HttpRequest request, std::shared_ptr<HttpSink> sink) {
+      if (request.Find("Origin") == nullptr) {
+        return served(std::move(request), std::move(sink));
+      }
+      return ReplyAfterBody(
+          std::move(sink),
+          TextError(403,
+                    "a web page may not send requests to this port; use a "
+                    "member's client port, and list the page in its --cors"));
     };
   }
   return routes;

@@ -162,6 +162,8 @@ TEST_F(PlainHttpTest, MetricsListenerHasNoMore) {
 
 TEST_F(PlainHttpTest, Access) {
   Open(Level::V3_5());
+  EXPECT_EQ(Get("/version").Header("Access-Control-Allow-Origin"), "");
+  routes_ = WithAccess({.origins = {"*"}}, http_->Routes());
   const TestAnswer any = Get("/version");
   EXPECT_EQ(any.Header("Access-Control-Allow-Origin"), "*");
   EXPECT_EQ(any.Header("Access-Control-Allow-Methods"),
@@ -180,8 +182,8 @@ TEST_F(PlainHttpTest, Access) {
   EXPECT_EQ(ask("name:2379", "http://a").Header("Access-Control-Allow-Origin"),
             "http://a");
   EXPECT_EQ(ask("name", "http://b").Header("Access-Control-Allow-Origin"), "");
-  EXPECT_EQ(ask("name", "http://b").status, 200);
-  EXPECT_EQ(ask("[::1]:2379", "http://b").status, 200);
+  EXPECT_EQ(ask("name", "http://b").status, 403);
+  EXPECT_EQ(ask("[::1]:2379", "http://a").status, 200);
   EXPECT_EQ(ask("other:2379", "http://a").status, 421);
   EXPECT_EQ(Get("/version").status, 421);
 }

@@ -177,8 +177,8 @@ class HttpCalls:
     """Makes the requests of a script, each on a connection of its own."""
 
     # What else of a response is compared, beside its status and body.
-    HEADERS = ("Content-Type", "Allow", "Location", "Access-Control-Allow-Origin", "Access-Control-Allow-Methods",
-               "Access-Control-Allow-Headers", "Grpc-Metadata-Content-Type")
+    # The headers of CORS are not among them, because Strata by default allows no other site.
+    HEADERS = ("Content-Type", "Allow", "Location", "Grpc-Metadata-Content-Type")
 
     def transcripts(self, calls, server):
         for call in calls:

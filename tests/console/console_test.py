@@ -661,7 +661,8 @@ class PlainHttp(unittest.TestCase):
     """Under names other than localhost, where a browser sends no Sec-Fetch-Site. Both lead to the member."""
 
     def test_only_its_own_page_reads_and_writes(self) -> None:
-        member = self.enterContext(Server(STRATAD, flags=["--console-writes"], level="3.5"))
+        flags = ["--console-writes", "--host-whitelist=127.0.0.1,member.test,other.test"]
+        member = self.enterContext(Server(STRATAD, flags=flags, level="3.5"))
         browser = self.enterContext(Browser(flags=("--no-proxy-server", "--host-resolver-rules=MAP *.test 127.0.0.1")))
         console = f"http://member.test:{member.client_port}/console"
         member.put("colour", "red")

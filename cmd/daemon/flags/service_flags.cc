@@ -11,7 +11,7 @@
 namespace strata::daemon {
 namespace {
 
-// A comma-separated set; "*" or an empty value allows everything.
+// A comma-separated set.
 std::set<std::string> ParseNames(const std::string& value) {
   const std::vector<std::string> names = text::ParseList(value);
   return {names.begin(), names.end()};
@@ -81,12 +81,14 @@ void AddHttpFlags(StratadOptions* options, line::Flags* flags) {
              "Serve the JSON API and the web console at /console.");
   flags->Add("console-writes", &http->console_writes,
              "Strata only: allow the web console to change keys and leases.");
-  flags->AddCustom("cors", "*",
-                   "Comma-separated origins allowed by CORS (* or empty: all).",
+  flags->AddCustom("cors", "",
+                   "Comma-separated origins of other sites whose pages may "
+                   "send requests (*: all, which is etcd's default).",
                    line::Store(&http->access.origins, ParseNames));
-  flags->AddCustom("host-whitelist", "*",
-                   "Comma-separated host names accepted from clients "
-                   "without TLS (* or empty: all).",
+  flags->AddCustom("host-whitelist", "",
+                   "Comma-separated host names accepted from clients without "
+                   "TLS (*: all). If empty, all are accepted, except that a "
+                   "browser on this machine must not use a name with a domain.",
                    line::Store(&http->access.hosts, ParseNames));
   flags->Group("Monitoring");
   AddWord("metrics", &options->handling_times, "basic",
