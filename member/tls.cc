@@ -53,26 +53,33 @@ StatusOr<std::unique_ptr<rpc::TlsContext>> OpenTls(
   return rpc::TlsContext::Make(options, env, logger);
 }
 
+Status CheckPeerAutoTls(const PortTls& tls, Env* env) {
+  const rpc::TlsOptions& options = tls.options;
+  if (!tls.auto_tls || !options.empty() ||
+      (!options.client_cert_auth && options.trusted_ca_file.empty())) {
+    return Status::Ok();
+  }
+  ASSIGN_OR_RETURN(const bool authenticates, CanAuthenticate(options, env));
+  if (authenticates) return Status::Ok();
+  return InvalidArgumentError(
+      "--peer-auto-tls generates a certificate that cannot pass "
+      "--peer-client-cert-auth and --peer-trusted-ca-file. To authenticate "
+      "members, set --peer-cert-file and --peer-key-file; to only encrypt "
+      "their traffic, remove those two flags");
+}
+
 StatusOr<std::unique_ptr<rpc::TlsContext>> OpenPeerTls(
     const PortTls& tls, const SharedTls& shared,
     const std::vector<ListenUrl>& urls, const std::string& directory, Env* env,
     int64_t wall_now, Logger* logger) {
+  RETURN_IF_ERROR(CheckPeerAutoTls(tls, env));
   PortTls used = tls;
   rpc::TlsOptions& options = used.options;
-  if (tls.auto_tls && options.empty() &&
-      std::ranges::any_of(urls, &ListenUrl::tls) &&
-      (options.client_cert_auth || !options.trusted_ca_file.empty())) {
-    ASSIGN_OR_RETURN(const bool authenticates, CanAuthenticate(options, env));
-    if (!authenticates) {
-      logger->Warn(
-          "--peer-auto-tls encrypts peer traffic but does not authenticate "
-          "members; ignoring --peer-client-cert-auth and "
-          "--peer-trusted-ca-file. To authenticate members, set "
-          "--peer-cert-file and --peer-key-file");
-      options.client_cert_auth = false;
-      options.trusted_ca_file.clear();
-    }
-  }
+  // The port checks no permissions, so a client of the same CA must stay out.
+  // A member that dials with its server certificate can be told from one.
+  options.clients_are_servers =
+      !options.empty() && options.client_cert_file.empty() &&
+      options.allowed_names.empty() && options.allowed_hostnames.empty();
   return OpenTls(used, shared, urls, directory, env, wall_now, logger);
 }
 

@@ -38,8 +38,12 @@ StatusOr<std::unique_ptr<rpc::TlsContext>> OpenTls(
     const std::vector<ListenUrl>& urls, const std::string& directory, Env* env,
     int64_t wall_now, Logger* logger);
 
-// Like OpenTls, for the peer port. As in etcd, auto-TLS turns off the checks of
-// other members' certificates, unless the generated one could pass them.
+// Refuses auto-TLS on a peer port that demands certificates, unless the
+// generated one could pass that check.
+Status CheckPeerAutoTls(const PortTls& tls, Env* env);
+
+// Like OpenTls, for the peer port. It rejects certificates that are valid only
+// for clients, unless members dial with such ones or are listed by name.
 StatusOr<std::unique_ptr<rpc::TlsContext>> OpenPeerTls(
     const PortTls& tls, const SharedTls& shared,
     const std::vector<ListenUrl>& urls, const std::string& directory, Env* env,

@@ -198,6 +198,7 @@ Status CheckAll(const StratadOptions& options, Logger* logger) {
                                node.advertise_client_urls, loop.get(), logger));
   const bool is_new = !Env::Posix()->Exists(server::DataPaths(node).wal);
   if (options.serve_peers) {
+    RETURN_IF_ERROR(member::CheckPeerAutoTls(options.peer_tls, Env::Posix()));
     RETURN_IF_ERROR(CheckPortTls(
         options.peer_tls, options.tls, options.peer_urls,
         is_new ? node.initial_advertise_peer_urls : std::vector<std::string>(),

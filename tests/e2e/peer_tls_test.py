@@ -84,19 +84,16 @@ def waits_for_a_slow_handshake(stratad, flags, pair):
         slow.shutdown()
 
 
-def auto_tls(stratad, authority, directory):
-    """As in etcd, it overrides the demand for certificates, unless the generated ones are trusted."""
+def auto_tls(stratad, directory):
+    """It checks certificates only if the generated ones are trusted."""
     some = cluster.Cluster([stratad] * 3, flags=["--peer-auto-tls"], scheme="https", level="3.5")
     first, second, _ = some.members
-    first.flags += ["--peer-client-cert-auth", "--peer-skip-client-san-verification=false"]
-    second.flags += ["--peer-client-cert-auth", f"--peer-trusted-ca-file={authority.cert}"]
+    first.flags.append("--peer-skip-client-san-verification=false")
     with some:
-        for member in (first, second):
-            assert is_served(member.peer_url + "/version")
-            assert "does not authenticate members" in member.log()
+        assert is_served(first.peer_url + "/version")
         pinned = directory / "pinned.pem"
         pinned.write_text("".join((one.data_dir / "fixtures/peer/cert.pem").read_text() for one in some.members))
-        second.flags.append(f"--peer-trusted-ca-file={pinned}")
+        second.flags += ["--peer-client-cert-auth", f"--peer-trusted-ca-file={pinned}"]
         second.become(stratad)
         assert not is_served(second.peer_url + "/version"), "no certificate was asked for"
         use(some)
@@ -120,7 +117,7 @@ def main():
             use(some)
             joins_late(some, stratad)
             joins_late(some, server.ETCD)
-        auto_tls(stratad, authority, directory)
+        auto_tls(stratad, directory)
     finally:
         shutil.rmtree(directory)
 

@@ -209,7 +209,7 @@ class DiagnosticsTest(unittest.TestCase):
         def served(member, san, source):
             return pki.is_served(member.peer_port, self.pki.leaf(self.root, subjectAltName=san), source=source)
 
-        table = [(None, True), ("IP:127.0.0.2", True), ("IP:127.0.0.1", False), ("DNS:m2.etcd.test", True),
+        table = [("IP:127.0.0.2", True), ("IP:127.0.0.1", False), ("DNS:m2.etcd.test", True),
                  ("DNS:*.etcd.test", True), ("DNS:FIRST.test", True), ("DNS:*.other.test", False),
                  ("IP:127.0.0.1,DNS:other.test", False), ("IP:127.0.0.1,DNS:other.test,DNS:first.test", True)]
         checking = self.start(self.peer("--peer-skip-client-san-verification=false"))
@@ -217,6 +217,8 @@ class DiagnosticsTest(unittest.TestCase):
         etcd.binary = server.ETCD_3_5
         for member in (checking, self.start(etcd)):
             self.assertEqual([(san, served(member, san, "127.0.0.2")) for san, _ in table], table, member.binary)
+        self.assertTrue(served(etcd, None, "127.0.0.2"))
+        self.assertFalse(served(checking, None, "127.0.0.2"), "a certificate without hosts is a client's")
         self.logs(checking, "x509: certificate is valid for 127.0.0.1, not 127.0.0.2")
         self.logs(checking, '"127.0.0.2" does not match any of DNSNames [other.test]')
         self.assertTrue(served(self.start(self.peer()), "IP:127.0.0.1", "127.0.0.2"), "it is off by default")
