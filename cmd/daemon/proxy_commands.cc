@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "cmd/daemon/flags/command_line.h"
 #include "cmd/line/parse.h"
+#include "cmd/line/password.h"
 #include "cmd/text/strings.h"
 
 namespace strata::daemon {
@@ -35,8 +36,12 @@ line::Outcome RunProxyLine(const std::vector<std::string>& words,
     return {};
   }
   if (const auto handled = HandleUsage(parsed, &std::cout)) return *handled;
-  for (const std::string& word : parsed.arguments) {
-    std::cerr << "Warning: ignoring the argument " << Quoted(word) << "\n";
+  // It may be the value of a flag, as in "--insecure-discovery false".
+  if (!parsed.arguments.empty()) {
+    return InvalidArgumentError(
+        "unexpected argument " +
+        Quoted(line::WithoutPassword(parsed.arguments.front())) +
+        "; write a flag's value as --flag=value");
   }
   for (const std::string& word : words) {
     if (!word.ends_with('\r')) continue;

@@ -39,6 +39,13 @@ Status CheckNotSelf(const rpc::Endpoint& endpoint,
 
 Status ServeGateway(GatewayFlags* flags, const ProxyProcess& process,
                     Logger* logger) {
+  if (!flags->ca_file.empty() &&
+      (flags->discovery.domain.empty() || flags->discovery.insecure)) {
+    return InvalidArgumentError(
+        "--trusted-ca-file has no effect, because the gateway verifies only "
+        "members that it discovers; set --discovery-srv and "
+        "--insecure-discovery=false, or remove it");
+  }
   proxy::TcpGatewayOptions* const options = &flags->options;
   options->logger = logger;
   options->random_seed = Random::SeedFromSystem();

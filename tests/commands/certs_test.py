@@ -206,9 +206,6 @@ class CheckConfigTest(Case):
     def test_warnings(self):
         self.expect(self.check(*self.tls, ETCD_NAMEE="x"), 0, "Warning: unrecognized environment variable ETCD_NAMEE")
         self.expect(self.check(*self.tls, "--unsafe-no-fsync"), 0, "Warning: --unsafe-no-fsync")
-        for prefix in ("", "peer-"):
-            self.expect(self.check(*self.tls, f"--{prefix}trusted-ca-file="), 0,
-                        f"Warning: --{prefix}client-cert-auth is set without --{prefix}trusted-ca-file")
         self.expect(self.check(*self.tls, "--advertise-client-urls=https://other.invalid:1"), 0,
                     "a.crt does not match https://other.invalid:1")
         self.expect(self.check(*self.create("member", "b", "--days=2")), 0, "Warning: certificate expires soon")

@@ -32,8 +32,7 @@ StatusOr<Options> SplitOptions(const std::vector<std::string>& parts) {
   return options;
 }
 
-StatusOr<server::JwtOptions> ParseJwt(Options options,
-                                      std::vector<std::string>* warnings) {
+StatusOr<server::JwtOptions> ParseJwt(Options options) {
   server::JwtOptions jwt;
   const auto take = [&options](const char* name) {
     const auto node = options.extract(name);
@@ -50,15 +49,14 @@ StatusOr<server::JwtOptions> ParseJwt(Options options,
     if (!parsed.ok()) return parsed.status().WithContext("ttl");
     jwt.ttl = *parsed;
   }
-  for (const auto& [name, value] : options) {
-    warnings->push_back("--auth-token: " + name +
-                        " is not a jwt option and is ignored");
-  }
-  return jwt;
+  if (options.empty()) return jwt;
+  return InvalidArgumentError(
+      Quoted(options.begin()->first) +
+      " is not an option of jwt, which has sign-method, pub-key, priv-key and "
+      "ttl");
 }
 
-Status ParseToken(const std::string& value, server::AuthOptions* auth,
-                  std::vector<std::string>* warnings) {
+Status ParseToken(const std::string& value, server::AuthOptions* auth) {
   const std::vector<std::string> parts = text::ParseList(value);
   const std::string kind = parts.empty() ? "simple" : Lower(parts.front());
   auth->jwt.reset();
@@ -68,7 +66,7 @@ Status ParseToken(const std::string& value, server::AuthOptions* auth,
                                 Quoted(kind));
   }
   ASSIGN_OR_RETURN(Options options, SplitOptions(parts));
-  ASSIGN_OR_RETURN(auth->jwt, ParseJwt(std::move(options), warnings));
+  ASSIGN_OR_RETURN(auth->jwt, ParseJwt(std::move(options)));
   return Status::Ok();
 }
 
@@ -80,30 +78,24 @@ StatusOr<std::chrono::seconds> ParseTokenTtl(const std::string& value) {
                                            : std::min(seconds, kMaxSeconds));
 }
 
-// As in etcd, a cost out of range selects the default.
-Status ParseCost(const std::string& value, int* cost,
-                 std::vector<std::string>* warnings) {
-  ASSIGN_OR_RETURN(const uint64_t number, line::ParseUnsigned(value));
-  const bool valid =
-      number >= server::kMinBcryptCost && number <= server::kMaxBcryptCost;
-  *cost = valid ? static_cast<int>(number) : server::kDefaultBcryptCost;
-  if (!valid) {
-    warnings->push_back("--bcrypt-cost=" + value +
-                        " is not between 4 and 31; using 10");
+// As in etcd, 0 selects the default.
+StatusOr<int> ParseCost(const std::string& value) {
+  ASSIGN_OR_RETURN(const uint64_t cost, line::ParseUnsigned(value));
+  if (cost == 0) return server::kDefaultBcryptCost;
+  if (cost < server::kMinBcryptCost || cost > server::kMaxBcryptCost) {
+    return InvalidArgumentError("must be from 4 to 31");
   }
-  return Status::Ok();
+  return static_cast<int>(cost);
 }
 
 }  // namespace
 
-void AddAuthFlags(server::AuthOptions* auth, std::vector<std::string>* warnings,
-                  line::Flags* flags) {
-  flags->AddCustom("auth-token", "simple",
-                   "Type of auth token: simple, or "
-                   "jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m.",
-                   [=](const std::string& value) {
-                     return ParseToken(value, auth, warnings);
-                   });
+void AddAuthFlags(server::AuthOptions* auth, line::Flags* flags) {
+  flags->AddCustom(
+      "auth-token", "simple",
+      "Type of auth token: simple, or "
+      "jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m.",
+      [=](const std::string& value) { return ParseToken(value, auth); });
   flags->AddCustom(
       "auth-token-ttl", "300", "Seconds until an unused simple token expires.",
       line::Store(&auth->token_ttl, ParseTokenTtl), line::Kind::kNumber);
@@ -111,12 +103,10 @@ void AddAuthFlags(server::AuthOptions* auth, std::vector<std::string>* warnings,
              &auth->allow_anonymous_member_list,
              "Strata only: let clients list the members without a login, as "
              "older etcd releases do. Patroni 3.0 needs this.");
-  const auto set_cost = [=](const std::string& value) {
-    return ParseCost(value, &auth->bcrypt_cost, warnings);
-  };
   flags->AddCustom("bcrypt-cost", std::to_string(server::kDefaultBcryptCost),
                    "Cost of hashing a password; each step doubles the time.",
-                   set_cost, line::Kind::kNumber);
+                   line::Store(&auth->bcrypt_cost, ParseCost),
+                   line::Kind::kNumber);
 }
 
 }  // namespace strata::daemon

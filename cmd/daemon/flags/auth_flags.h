@@ -1,17 +1,13 @@
 #ifndef STRATA_CMD_DAEMON_FLAGS_AUTH_FLAGS_H_
 #define STRATA_CMD_DAEMON_FLAGS_AUTH_FLAGS_H_
 
-#include <string>
-#include <vector>
-
 #include "cmd/line/flags.h"
 #include "server/options.h"
 
 namespace strata::daemon {
 
-// Adds the authentication flags. `auth` and `warnings` must outlive `flags`.
-void AddAuthFlags(server::AuthOptions* auth, std::vector<std::string>* warnings,
-                  line::Flags* flags);
+// Adds the authentication flags. `auth` must outlive `flags`.
+void AddAuthFlags(server::AuthOptions* auth, line::Flags* flags);
 
 }  // namespace strata::daemon
 

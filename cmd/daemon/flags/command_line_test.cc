@@ -369,11 +369,12 @@ TEST(CommandLineTest, AsPeopleTypeIt) {
       Serving({"--listen-peer-urls=http://127.0.0.1:3", "--listen-peer-urls="})
           .serve_peers);
 
-  const StratadOptions more =
-      Serving({"--initial-cluster=,a = HTTP://h:1, b=http://h:2,,",
-               "--host-whitelist=a, b", "--cors=HTTP://A:1/, http://b:2",
-               "--log-level=WARN", "--log-outputs=stderr, file:///tmp/x,stderr",
-               "--peer-cert-allowed-cn=a, b"});
+  const StratadOptions more = Serving(
+      {"--initial-cluster=,a = HTTP://h:1, b=http://h:2,,",
+       "--host-whitelist=a, b", "--cors=HTTP://A:1/, http://b:2",
+       "--log-level=WARN", "--log-outputs=stderr, file:///tmp/x,stderr",
+       "--peer-cert-allowed-cn=a, b", "--peer-auto-tls",
+       "--listen-peer-urls=https://127.0.0.1:1", "--peer-trusted-ca-file=t"});
   EXPECT_EQ(more.node.initial_cluster, "a=http://h:1,b=http://h:2");
   EXPECT_EQ(more.http.access.hosts, (std::set<std::string>{"a", "b"}));
   EXPECT_EQ(more.http.access.origins,

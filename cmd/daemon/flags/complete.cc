@@ -55,16 +55,6 @@ Status CheckTimeouts(const server::NodeOptions& node) {
   return Status::Ok();
 }
 
-// `prefix` is "" or "peer-".
-void WarnOfMissingCa(const std::string& prefix, const rpc::TlsOptions& tls,
-                     std::vector<std::string>* warnings) {
-  if (!tls.client_cert_auth || !tls.trusted_ca_file.empty()) return;
-  warnings->push_back("--" + prefix + "client-cert-auth is set without --" +
-                      prefix +
-                      "trusted-ca-file, so a certificate from any CA that the "
-                      "system trusts is accepted; name your own CA");
-}
-
 // Completes and validates the clustering options.
 Status CompleteCluster(const line::Flags& flags, StratadOptions* options) {
   server::NodeOptions* const node = &options->node;
@@ -84,13 +74,8 @@ Status CompleteCluster(const line::Flags& flags, StratadOptions* options) {
                    ParseListenUrls(options->listen_peer_urls));
   RETURN_IF_ERROR(CompleteTls(options->tls, &options->peer_tls));
   if (!options->serve_peers) return Status::Ok();
-  if (std::ranges::any_of(options->peer_urls, &ListenUrl::tls)) {
-    WarnOfMissingCa("peer-", options->peer_tls.options, &options->warnings);
-  }
-  for (const ListenUrl& url : options->peer_urls) {
-    RETURN_IF_ERROR(CheckTlsFor(url, options->peer_tls, &options->warnings));
-  }
-  return Status::Ok();
+  return CheckTlsFor("peer-", options->peer_tls, options->peer_urls, {},
+                     &options->warnings);
 }
 
 // As etcd does. To map a file again stops all flushes, and with --memory-mlock
@@ -106,17 +91,12 @@ void MapWholeQuota(server::NodeOptions* node) {
 Status CompleteClientTls(StratadOptions* options) {
   RETURN_IF_ERROR(ChooseCipherSuites(&options->tls, &options->warnings));
   RETURN_IF_ERROR(CompleteTls(options->tls, &options->client_tls));
-  for (const auto* urls : {&options->client_urls, &options->client_http_urls}) {
-    for (const ListenUrl& url : *urls) {
-      RETURN_IF_ERROR(
-          CheckTlsFor(url, options->client_tls, &options->warnings));
-    }
-  }
   const TlsFlags& tls = options->client_tls;
-  if (std::ranges::any_of(options->client_urls, &ListenUrl::tls) ||
-      std::ranges::any_of(options->client_http_urls, &ListenUrl::tls)) {
-    WarnOfMissingCa("", tls.options, &options->warnings);
-  }
+  std::vector<ListenUrl> urls = options->client_urls;
+  urls.insert(urls.end(), options->client_http_urls.begin(),
+              options->client_http_urls.end());
+  RETURN_IF_ERROR(
+      CheckTlsFor("", tls, urls, options->metrics_urls, &options->warnings));
   for (const ListenUrl& url : options->metrics_urls) {
     if (!url.tls || tls.auto_tls || !tls.options.empty()) continue;
     return InvalidArgumentError(

@@ -70,7 +70,7 @@ void AddSecurityFlags(StratadOptions* options, line::Flags* flags) {
   AddTlsFlags("", &options->client_tls, flags);
   AddTlsFlags("peer-", &options->peer_tls, flags);
   AddSharedTlsFlags(&options->tls, flags);
-  AddAuthFlags(&options->node.auth, &options->warnings, flags);
+  AddAuthFlags(&options->node.auth, flags);
   AddAuditFlags(&options->audit, flags);
 }
 

@@ -27,6 +27,29 @@ void AddSanFlags(TlsFlags* tls, line::Flags* flags) {
              "Same as --peer-skip-client-san-verification.");
 }
 
+// The flag that makes a port demand a certificate; empty: none.
+std::string DemandingFlag(const std::string& prefix,
+                          const rpc::TlsOptions& tls) {
+  if (tls.client_cert_auth) return "--" + prefix + "client-cert-auth";
+  return tls.trusted_ca_file.empty() ? "" : "--" + prefix + "trusted-ca-file";
+}
+
+// A flag that rejects some of those certificates; empty: none.
+std::string RestrictingFlag(const std::string& prefix,
+                            const rpc::TlsOptions& tls) {
+  const std::string start = prefix.empty() ? "--client-" : "--" + prefix;
+  if (!tls.crl_file.empty()) return start + "crl-file";
+  if (!tls.allowed_names.empty()) return start + "cert-allowed-cn";
+  return tls.allowed_hostnames.empty() ? "" : start + "cert-allowed-hostname";
+}
+
+// The flag that gives a port its own certificate; empty: none.
+std::string EncryptingFlag(const std::string& prefix, const TlsFlags& tls) {
+  if (!tls.options.cert_file.empty()) return "--" + prefix + "cert-file";
+  if (!tls.options.key_file.empty()) return "--" + prefix + "key-file";
+  return tls.auto_tls ? "--" + prefix + "auto-tls" : "";
+}
+
 }  // namespace
 
 void AddTlsFlags(const std::string& prefix, TlsFlags* tls, line::Flags* flags) {
@@ -38,8 +61,8 @@ void AddTlsFlags(const std::string& prefix, TlsFlags* tls, line::Flags* flags) {
   flags->Add(prefix + "key-file", &options->key_file,
              "The certificate's private key.");
   flags->Add(prefix + "client-cert-auth", &options->client_cert_auth,
-             "Require a certificate from " + who + ". Without --" + prefix +
-                 "trusted-ca-file, the system's CAs are trusted.");
+             "Require a certificate from " + who + ". Needs --" + prefix +
+                 "trusted-ca-file.");
   flags->Add(prefix + "client-cert-file", &options->client_cert_file,
              "Separate certificate for outgoing connections, if any.");
   flags->Add(prefix + "client-key-file", &options->client_key_file,
@@ -135,25 +158,49 @@ Status CompleteTls(const SharedTlsFlags& shared, TlsFlags* tls) {
   return Status::Ok();
 }
 
-Status CheckTlsFor(const ListenUrl& url, const TlsFlags& tls,
+Status CheckTlsFor(const std::string& prefix, const TlsFlags& tls,
+                   const std::vector<ListenUrl>& urls,
+                   const std::vector<ListenUrl>& metrics_urls,
                    std::vector<std::string>* warnings) {
-  if (url.tls && tls.options.empty() && !tls.auto_tls) {
+  const std::string demanding = DemandingFlag(prefix, tls.options);
+  const std::string restricting = RestrictingFlag(prefix, tls.options);
+  const std::string encrypting = EncryptingFlag(prefix, tls);
+  const auto secure = std::ranges::find_if(urls, &ListenUrl::tls);
+  if (secure == urls.end()) {
+    std::string idle = demanding.empty() ? restricting : demanding;
+    if (idle.empty() && std::ranges::none_of(metrics_urls, &ListenUrl::tls)) {
+      idle = encrypting;
+    }
+    if (idle.empty()) return Status::Ok();
+    return InvalidArgumentError(
+        idle + " has no effect, because no URL in --listen-" +
+        (prefix.empty() ? "client-" : prefix) +
+        "urls begins with https; change the URLs to https, or remove the TLS "
+        "flags of that port");
+  }
+  if (encrypting.empty()) {
     return InvalidArgumentError(
         "TLS key/cert (--cert-file, --key-file) must be provided for client "
         "url " +
-        url.url + " with HTTPS scheme");
+        secure->url + " with HTTPS scheme");
   }
-  if (!url.tls && !tls.options.empty()) {
-    warnings->push_back(
-        "scheme is HTTP while key and cert files are present; ignoring key and "
-        "cert files for " +
-        url.url);
+  if (tls.options.trusted_ca_file.empty() && !demanding.empty()) {
+    return InvalidArgumentError(
+        demanding + " needs --" + prefix +
+        "trusted-ca-file, or a certificate from any CA that the system trusts "
+        "would be accepted; name your own CA");
   }
-  if (!url.tls && tls.options.client_cert_auth) {
-    warnings->push_back(
-        "scheme is HTTP while --client-cert-auth is enabled; ignoring client "
-        "cert auth for " +
-        url.url);
+  if (demanding.empty() && !restricting.empty()) {
+    return InvalidArgumentError(
+        restricting + " has no effect, because the port asks for no " +
+        "certificate; set --" + prefix + "trusted-ca-file");
+  }
+  for (const ListenUrl& url : urls) {
+    if (url.tls) continue;
+    warnings->push_back(url.url +
+                        " is served without encryption and without "
+                        "certificates, unlike " +
+                        secure->url);
   }
   return Status::Ok();
 }

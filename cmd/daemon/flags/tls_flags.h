@@ -26,8 +26,12 @@ Status ChooseCipherSuites(SharedTlsFlags* shared,
                           std::vector<std::string>* warnings);
 // Completes and validates `tls` once all flags are parsed.
 Status CompleteTls(const SharedTlsFlags& shared, TlsFlags* tls);
-// Checks that `url` has the certificates it needs, and warns about unused ones.
-Status CheckTlsFor(const ListenUrl& url, const TlsFlags& tls,
+// Refuses a port at `urls` that lacks a certificate, or on which a flag would
+// have no effect. A mix of https and http only draws a warning. A certificate
+// may also be meant for `metrics_urls` alone.
+Status CheckTlsFor(const std::string& prefix, const TlsFlags& tls,
+                   const std::vector<ListenUrl>& urls,
+                   const std::vector<ListenUrl>& metrics_urls,
                    std::vector<std::string>* warnings);
 
 }  // namespace strata::daemon
