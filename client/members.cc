@@ -36,6 +36,8 @@ Members::Members(Loop* loop, Connector* connector, const ClientOptions& options,
       connector_(connector),
       logger_(options.logger),
       tls_(!options.tls.empty()),
+      has_tls_files_(!options.tls.ca_file.empty() ||
+                     !options.tls.cert_file.empty()),
       connections_(static_cast<size_t>(std::max(options.connections, 1))),
       up_(std::move(up)),
       random_(random_seed) {}
@@ -50,6 +52,12 @@ Status Members::Set(const std::vector<std::string>& endpoints) {
     const auto same = [&](const auto& e) { return e.name == endpoint.name; };
     if (std::ranges::any_of(parsed, same)) continue;
     parsed.push_back(std::move(endpoint));
+  }
+  if (has_tls_files_ && std::ranges::none_of(parsed, &rpc::Endpoint::tls)) {
+    return InvalidArgumentError("a CA or a certificate is given, but " +
+                                parsed.front().Url() +
+                                " would be used without TLS; write https://, "
+                                "or remove the TLS options");
   }
   std::vector<std::shared_ptr<Member>> before = std::move(members_);
   members_.clear();

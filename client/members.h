@@ -75,6 +75,7 @@ class Members {
   Connector* const connector_;
   Logger* const logger_;
   const bool tls_;
+  const bool has_tls_files_;
   const size_t connections_;  // to each endpoint
   const std::function<void()> up_;
   Random random_;

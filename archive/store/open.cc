@@ -38,6 +38,10 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(std::string_view url,
       return InvalidArgumentError("S3 CA file: " + tls.status().message());
     }
     parts.tls = std::move(*tls);
+  } else if (!s3.ca_file.empty()) {
+    return InvalidArgumentError(
+        "an S3 CA file is given, but the S3 endpoint would be used without "
+        "TLS; write https://, or remove the CA file");
   }
   return NewS3Store(std::move(parsed), std::move(parts));
 }

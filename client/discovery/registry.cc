@@ -71,10 +71,11 @@ StatusOr<std::unique_ptr<Registry>> Registry::Connect(
       .keepalive_timeout = options.keepalive_timeout,
       .env = env};
   client::SplitUser(&client);
+  const bool plain = options.insecure_transport && options.cacert.empty() &&
+                     options.cert.empty();
+  const std::string scheme = plain ? "http://" : "https://";
   for (const std::string& endpoint : options.endpoints) {
     const bool has_scheme = endpoint.contains("://");
-    const std::string scheme =
-        options.insecure_transport ? "http://" : "https://";
     client.endpoints.push_back(has_scheme ? endpoint : scheme + endpoint);
   }
   ASSIGN_OR_RETURN(auto channel, Channel::New(client));

@@ -130,6 +130,7 @@ TEST(S3Server, AnUntrustedCertificate) {
 TEST(S3Server, HttpToAPortWithTls) {
   Settings settings;
   settings.s3.endpoint = "http://" + settings.s3.endpoint.substr(8) + ":443";
+  settings.s3.ca_file = "";
   EXPECT_THAT(settings.Open()->Get("x").ToString(), HasSubstr("its scheme"));
 }
 
