@@ -232,6 +232,7 @@ class CheckConfigTest(Case):
 
     def test_config_file(self):
         file = self.root / "strata.yaml"
+        self.flags = []  # their https URLs would contradict the file
         start = f"data-dir: {self.root}/data\nauto-rejoin: true\navoid-leadership: yes\n"
         file.write_text(start + "nmae: a\n")
         done = self.check(f"--config-file={file}")

@@ -10,6 +10,7 @@
 #include "cmd/daemon/flags/flag_groups.h"
 #include "cmd/daemon/flags/ignored_flags.h"
 #include "cmd/daemon/flags/log_flags.h"
+#include "cmd/daemon/flags/protected_flags.h"
 #include "cmd/daemon/flags/secrets.h"
 #include "cmd/daemon/flags/sources.h"
 #include "strata/version.h"
@@ -88,6 +89,7 @@ CommandLine Refuse(const FlagError& error) {
 struct Flags {
   explicit Flags(StratadOptions* options);
   line::Flags set;
+  std::unique_ptr<ProtectedFlags> guard;  // of `set`
   bool no_fsync = false;
   bool check = false;
   std::string config_file;
@@ -121,9 +123,11 @@ Flags::Flags(StratadOptions* options) {
   AddLoggingFlags(&options->log, &log_rotation, &set);
   AddIgnoredFlags(&options->warnings, &set);
   set.Group("Configuration file");
-  set.Add("config-file", &config_file,
-          "YAML or JSON configuration file with etcd's keys; all other flags "
-          "and variables are then ignored.");
+  set.Add(
+      "config-file", &config_file,
+      "YAML or JSON configuration file with etcd's keys; all other flags "
+      "and variables are then ignored. If one about security or the archive "
+      "differs from the file, the start fails.");
   set.Add("check-config", &check,
           "Strata only: validate the flags, variables, configuration file, TLS "
           "files, JWT keys and archive options, print warnings, and exit with "
@@ -138,6 +142,7 @@ Flags::Flags(StratadOptions* options) {
           "too. Prefer `stratactl cluster recover`.");
   set.Add("unsafe-no-fsync", &no_fsync,
           "Disable fsync; a power loss can lose data.");
+  guard = std::make_unique<ProtectedFlags>(&set);
 }
 
 // The flags of a configuration file, in place of all others.
@@ -154,6 +159,10 @@ FlagError TakeConfigFile(const std::string& path, StratadOptions* options,
                               (values->empty() ? ", which sets nothing" : "") +
                               "; other flags and variables are ignored");
   FlagError error = SetFromConfig(*values, &flags->set, &options->warnings);
+  if (error.exit_code == 0) {
+    const Status status = flags->guard->CheckFile(*values);
+    if (!status.ok()) error = {1, status.message()};
+  }
   if (error.exit_code != 0) error.text = path + ": " + error.text;
   return error;
 }
@@ -211,13 +220,19 @@ CommandLine ParseCommandLine(const std::vector<std::string>& arguments,
       file.empty() && variable != env.end()) {
     file = variable->second;
   }
+  std::unique_ptr<Flags> ignored;  // the arguments beside a file
   if (file.empty()) {
     error = SetFromEnvironment(env, &flags->set, &options->warnings);
   } else {
-    flags = std::make_unique<Flags>(options);
+    ignored = std::exchange(flags, std::make_unique<Flags>(options));
     error = TakeConfigFile(file, options, flags.get());
   }
   if (error.exit_code != 0) return Refuse(error);
+  Status obeyed = flags->guard->CheckVariables(env, flags->from_file);
+  if (obeyed.ok() && ignored != nullptr) {
+    obeyed = flags->guard->CheckArguments(*ignored->guard);
+  }
+  if (!obeyed.ok()) return Refuse({1, obeyed.message()});
   if (flags->check && !result.check) {
     options->warnings.push_back(
         "check-config is ignored except on the command line");

@@ -47,7 +47,8 @@ struct CommandLine {
 // its variables (ETCD_NAME=x). As in etcd, an unknown flag or invalid value
 // exits 2, an invalid variable exits 1, and an unknown ETCD_ variable is a
 // warning. With --config-file all else is ignored, and an invalid file exits 1;
-// what etcd ignores in the file, such as an unknown key, is a warning.
+// what etcd ignores in the file, such as an unknown key, is a warning. But to
+// ignore a protected setting (protected_flags.h) exits 1.
 // `arguments` excludes the program's name.
 CommandLine ParseCommandLine(const std::vector<std::string>& arguments,
                              const std::map<std::string, std::string>& env);

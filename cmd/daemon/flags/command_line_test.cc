@@ -402,12 +402,9 @@ TEST(CommandLineTest, NamesOfAnotherEncoding) {
 }
 
 TEST(CommandLineTest, FlagsThatEtcdHasForgotten) {
-  EXPECT_EQ(
-      Serving({"-v", "--force=x", "--config=/etc/etcd.yml"}).warnings,
-      (std::vector<std::string>{"--v has no effect, as in etcd",
-                                "--force has no effect, as in etcd",
-                                "--config has no effect, as in etcd; use "
-                                "--config-file for a configuration file"}));
+  EXPECT_EQ(Serving({"-v", "--force=x"}).warnings,
+            (std::vector<std::string>{"--v has no effect, as in etcd",
+                                      "--force has no effect, as in etcd"}));
   EXPECT_EQ(ParseCommandLine({"--help"}, {}).output.find("--force '"),
             std::string::npos);
 }

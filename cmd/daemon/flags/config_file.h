@@ -13,7 +13,8 @@ namespace strata::daemon {
 // are flag names, in any case. Keys in a section such as
 // client-transport-security map to the matching flags, and lists are joined by
 // commas. Returns InvalidArgument, with the line, for malformed input.
-// As in etcd only the first document counts; others add to `warnings`.
+// As in etcd only the first document counts; others add to `warnings`, or
+// are an error if they have a protected key (protected_flags.h).
 StatusOr<std::vector<ConfigValue>> ParseConfig(
     const std::string& bytes, std::vector<std::string>* warnings);
 

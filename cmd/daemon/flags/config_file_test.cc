@@ -218,7 +218,7 @@ TEST_F(ConfiguredTest, ByTheEnvironment) {
 TEST_F(ConfiguredTest, KeysThatEtcdPassesOver) {
   const CommandLine line = Parse(
       "Name: abc\nWal-Dri: x\nlogging: {level: info}\n"
-      "peer-transport-security:\n  peer-cert-file: p\n");
+      "peer-transport-security:\n  peer-cert-file: ''\n");
   ASSERT_TRUE(line.serve) << line.error;
   EXPECT_EQ(line.options.node.name, "abc");
   const std::string unknown = "ignoring unknown key ";

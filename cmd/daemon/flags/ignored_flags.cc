@@ -129,11 +129,11 @@ void AddIgnoredFlags(std::vector<std::string>* warnings, line::Flags* flags) {
                      flag.is_switch ? line::Kind::kSwitch : line::Kind::kOther);
   }
   for (const std::string_view name : kRetired) {
-    const std::string hint =
-        name == "config" ? "; use --config-file for a configuration file" : "";
-    const auto set = [warnings, name, hint](const std::string&) {
+    const auto set = [warnings, name](const std::string&) {
+      // The file may have the member's TLS settings.
+      if (name == "config") return InvalidArgumentError("use --config-file");
       warnings->push_back("--" + std::string(name) +
-                          " has no effect, as in etcd" + hint);
+                          " has no effect, as in etcd");
       return Status::Ok();
     };
     flags->AddCustom(std::string(name), "", "", set, line::Kind::kSwitch)

@@ -42,18 +42,6 @@ std::optional<int64_t> YamlInteger(std::string text) {
   return static_cast<int64_t>(number);
 }
 
-// Converts a YAML value to its command-line form. A duration without a unit is
-// in nanoseconds.
-std::string FromYaml(const std::string& value, const line::Flag& flag) {
-  if (const auto on = text::YamlBoolean(value); on && flag.is_switch()) {
-    return *on ? "true" : "false";
-  }
-  const bool duration = flag.kind == line::Kind::kDuration;
-  const std::optional<int64_t> number = YamlInteger(value);
-  if (!number || !(duration || flag.is_number())) return value;
-  return std::to_string(*number) + (duration ? "ns" : "");
-}
-
 Status SetFlag(line::Flag* flag, const std::string& what,
                const std::string& value, std::vector<std::string>* warnings) {
   flag->given = true;
@@ -67,6 +55,16 @@ Status SetFlag(line::Flag* flag, const std::string& what,
 }
 
 }  // namespace
+
+std::string FromYaml(const std::string& value, const line::Flag& flag) {
+  if (const auto on = text::YamlBoolean(value); on && flag.is_switch()) {
+    return *on ? "true" : "false";
+  }
+  const bool duration = flag.kind == line::Kind::kDuration;
+  const std::optional<int64_t> number = YamlInteger(value);
+  if (!number || !(duration || flag.is_number())) return value;
+  return std::to_string(*number) + (duration ? "ns" : "");
+}
 
 // Go's grammar: -name or --name, then =value or, except for a switch, the next
 // argument. "--" ends the flags.

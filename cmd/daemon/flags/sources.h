@@ -26,6 +26,10 @@ struct FlagError {
   std::string text;
 };
 
+// Converts a YAML value to its command-line form. A duration without a unit is
+// in nanoseconds.
+std::string FromYaml(const std::string& value, const line::Flag& flag);
+
 FlagError SetFromArguments(const std::vector<std::string>& arguments,
                            line::Flags* flags,
                            std::vector<std::string>* warnings);
