@@ -75,8 +75,10 @@ void GrpcProxyFlags::AddServing() {
           "learn of all of them.");
   set.Add("resolver-ttl", &options.advertise.ttl_seconds,
           "TTL of a proxy's registration, in seconds.");
-  set.Add("namespace", &options.key_prefix,
-          "Prefix added to all keys, invisible to clients.");
+  set.Add(
+      "namespace", &options.key_prefix,
+      "Prefix added to all keys, invisible to clients. Calls that concern the "
+      "whole cluster are then refused.");
   set.Add("metrics-addr", &metrics_url,
           "Additional URL that serves /metrics and /health.");
   set.AddSize("max-send-bytes", &grpc->max_request_bytes,
@@ -169,6 +171,18 @@ Status CheckFlags(const GrpcProxyFlags& flags) {
   }
   if (!advertise.prefix.empty() && advertise.address.empty()) {
     return InvalidArgumentError("invalid advertise-client-url \"\"");
+  }
+  // A shell variable that is not set must not expose all keys.
+  if (flags.set.Given("namespace") && flags.options.key_prefix.empty()) {
+    return InvalidArgumentError(
+        "--namespace is empty; name the prefix, or omit the flag to serve all "
+        "keys");
+  }
+  const rpc::TlsOptions& tls = flags.tls.options;
+  if (!tls.crl_file.empty() && tls.trusted_ca_file.empty()) {
+    return InvalidArgumentError(
+        "--client-crl-file has no effect, because the proxy asks for no "
+        "certificate; set --trusted-ca-file");
   }
   const std::string& cert = flags.options.cluster.tls.cert_file;
   if (cert.empty()) return Status::Ok();

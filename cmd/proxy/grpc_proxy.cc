@@ -11,6 +11,7 @@
 #include "cmd/proxy/cluster/callers.h"
 #include "cmd/proxy/cluster/order_layer.h"
 #include "cmd/proxy/cluster/prefix_layer.h"
+#include "cmd/proxy/confinement.h"
 #include "cmd/proxy/endpoint_sync.h"
 #include "cmd/proxy/http_paths.h"
 #include "cmd/proxy/keep_alives.h"
@@ -104,6 +105,7 @@ class GrpcProxyImpl : public GrpcProxy {
     add(std::make_unique<proxy::CacheLayer>(cluster_.get(), &cache_));
     if (options_.ordered_reads) add(std::make_unique<proxy::OrderLayer>(top_));
     if (!options_.key_prefix.empty()) {
+      unprefixed_ = top_;
       add(std::make_unique<proxy::PrefixLayer>(top_, options_.key_prefix));
     }
   }
@@ -121,6 +123,9 @@ class GrpcProxyImpl : public GrpcProxy {
       *std::ranges::find(methods, method.path, &rpc::StreamMethod::path) =
           std::move(method);
     }
+    if (unprefixed_ != nullptr) {
+      ConfineMethods(unprefixed_, options_.key_prefix, &methods);
+    }
     return methods;
   }
 
@@ -131,7 +136,8 @@ class GrpcProxyImpl : public GrpcProxy {
     const std::vector<rpc::StreamMethod> methods = calls_->Observe(Methods());
     ASSIGN_OR_RETURN(grpc_, rpc::GrpcServer::Start(options_.grpc, {}, methods));
     paths_ = std::make_unique<proxy::HttpPaths>(
-        cluster_.get(), options_.cluster_tls, [this] { return Metrics(); });
+        cluster_.get(), options_.cluster_tls, [this] { return Metrics(); },
+        /*confined=*/unprefixed_ != nullptr);
     std::vector<rpc::HttpRoute> routes = rpc::GatewayRoutes(
         {.loop = cluster_->loop(),
          .max_request_bytes = options_.grpc.max_request_bytes},
@@ -223,7 +229,8 @@ class GrpcProxyImpl : public GrpcProxy {
   proxy::AnswerCache cache_;
   std::unique_ptr<client::Channel> cluster_;
   std::vector<std::unique_ptr<proxy::ChannelLayer>> layers_;
-  client::Channel* top_ = nullptr;  // of the layers
+  client::Channel* top_ = nullptr;         // of the layers
+  client::Channel* unprefixed_ = nullptr;  // below the namespace, if any
 
   // Bound to the channel's thread.
   std::unique_ptr<proxy::WatchProxy> watches_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cmd/proxy/cluster/call_settings.h"
+#include "cmd/proxy/confinement.h"
 #include "proto/rpc.pb.h"
 #include "rpc/http/text.h"
 #include "rpc/net/endpoint.h"
@@ -63,12 +64,14 @@ void HttpPaths::ServeMemberMetrics(const rpc::HttpReply& reply) const {
   const auto member = rpc::ParseEndpoint(
       endpoints.empty() ? "" : endpoints.front(), /*tls=*/false);
   if (!member.ok()) return reply(rpc::TextError(500, "Internal server error"));
-  rpc::FetchWhole(http_.get(), {.url = member->Url(), .path = "/metrics"},
-                  [reply](StatusOr<rpc::HttpResponse> answer) {
-                    reply(answer.ok()
-                              ? Metrics(std::move(answer->body))
-                              : rpc::TextError(500, "Internal server error"));
-                  });
+  rpc::FetchWhole(
+      http_.get(), {.url = member->Url(), .path = "/metrics"},
+      [reply, confined = confined_](StatusOr<rpc::HttpResponse> answer) {
+        if (!answer.ok())
+          return reply(rpc::TextError(500, "Internal server error"));
+        reply(Metrics(confined ? ConfineMetrics(answer->body)
+                               : std::move(answer->body)));
+      });
 }
 
 }  // namespace strata::proxy

@@ -19,11 +19,13 @@ namespace strata::proxy {
 class HttpPaths {
  public:
   // `metrics` renders the proxy's metrics. `tls` may be null if no member uses
-  // https. All pointers outlive this object.
+  // https. If `confined`, /metrics names no prefix and no caller. All pointers
+  // outlive this object.
   HttpPaths(client::Channel* channel, rpc::TlsContext* tls,
-            std::function<std::string()> metrics)
+            std::function<std::string()> metrics, bool confined)
       : channel_(channel),
         metrics_(std::move(metrics)),
+        confined_(confined),
         http_(rpc::HttpClient::New("member-metrics", tls)) {}
 
   std::vector<rpc::HttpRoute> Routes();
@@ -34,6 +36,7 @@ class HttpPaths {
 
   client::Channel* const channel_;
   const std::function<std::string()> metrics_;
+  const bool confined_;
   const std::unique_ptr<rpc::HttpClient> http_;
 };
 
