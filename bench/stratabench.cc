@@ -148,7 +148,7 @@ line::Outcome Dispatch(const std::vector<std::string>& words) {
 int main(int argc, char** argv) {
   strata::line::CheckedOutput output;
   const strata::line::Outcome outcome =
-      strata::bench::Dispatch({argv + 1, argv + argc});
+      strata::bench::Dispatch(strata::line::TakeArguments(argc, argv));
   const int status = strata::line::Report(outcome, &std::cout, &std::cerr);
   const bool canceled = strata::bench::interrupted && !outcome.status().ok();
   return output.Finish(canceled ? strata::bench::kInterruptedStatus : status);

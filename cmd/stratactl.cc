@@ -32,5 +32,5 @@ int main(int argc, char** argv) {
       .out_is_terminal = isatty(STDOUT_FILENO) != 0,
       .err_is_terminal = isatty(STDERR_FILENO) != 0};
   return output.Finish(
-      strata::ctl::Run(std::vector<std::string>(argv + 1, argv + argc), world));
+      strata::ctl::Run(strata::line::TakeArguments(argc, argv), world));
 }

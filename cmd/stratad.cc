@@ -99,7 +99,8 @@ std::optional<int> RunProxy(
 
 int main(int argc, char** argv) {
   strata::line::CheckedOutput output;
-  const std::vector<std::string> arguments(argv + 1, argv + argc);
+  const std::vector<std::string> arguments =
+      strata::line::TakeArguments(argc, argv);
   const std::map<std::string, std::string> environment =
       strata::line::Environment();
   if (const auto exit_code = RunProxy(arguments, environment)) {

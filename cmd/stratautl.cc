@@ -20,6 +20,6 @@ int main(int argc, char** argv) {
   context.out_is_terminal = isatty(STDOUT_FILENO) != 0;
   context.err_is_terminal = isatty(STDERR_FILENO) != 0;
   context.variables = strata::line::Environment();
-  return output.Finish(strata::utl::Run(
-      std::vector<std::string>(argv + 1, argv + argc), context));
+  return output.Finish(
+      strata::utl::Run(strata::line::TakeArguments(argc, argv), context));
 }

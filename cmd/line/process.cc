@@ -3,12 +3,57 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <iostream>
+#include <string_view>
+
+#include "cmd/line/password.h"
 
 namespace strata::line {
+namespace {
+
+// Where the secret in the value of `flag` begins; npos if it has none.
+size_t SecretOffset(std::string_view flag, const std::string& value) {
+  if (flag.ends_with("password") || flag.ends_with("auth-jwt-token")) return 0;
+  if (flag.ends_with("-user") && value.contains(':')) {
+    return value.find(':') + 1;
+  }
+  return WithoutPassword(value) == value ? std::string::npos : 0;
+}
+
+}  // namespace
+
+std::vector<std::string> TakeArguments(int argc, char** argv) {
+  std::vector<std::string> arguments(argv + std::min(argc, 1), argv + argc);
+  std::string previous;    // the flag before this word, if it had no value
+  bool has_user = false;   // the word "user" has been seen
+  bool adds_user = false;  // and then "add", which takes name:password
+  for (size_t i = 0; i < arguments.size(); ++i) {
+    const std::string& word = arguments[i];
+    size_t secret = SecretOffset(previous, word);
+    const size_t equals = word.find('=');
+    if (word.starts_with('-') && equals != std::string::npos &&
+        SecretOffset(previous, "") != 0) {
+      secret = SecretOffset(word.substr(0, equals), word.substr(equals + 1));
+      if (secret != std::string::npos) secret += equals + 1;
+    } else if (adds_user && secret == std::string::npos) {
+      secret = SecretOffset("--user", word);
+    }
+    if (secret < word.size()) {
+      std::fill_n(argv[i + 1] + secret, word.size() - secret, 'x');
+    }
+    const bool takes_value = word.starts_with('-') &&
+                             equals == std::string::npos &&
+                             word != "--no-password";
+    previous = takes_value ? word : "";
+    adds_user = adds_user || (has_user && word == "add");
+    has_user = has_user || word == "user";
+  }
+  return arguments;
+}
 
 std::map<std::string, std::string> Environment() {
   std::map<std::string, std::string> variables;

@@ -5,8 +5,13 @@
 #include <map>
 #include <streambuf>
 #include <string>
+#include <vector>
 
 namespace strata::line {
+
+// Returns main()'s arguments without the program's name. Overwrites the
+// passwords and tokens in `argv`, which every user sees in the process list.
+std::vector<std::string> TakeArguments(int argc, char** argv);
 
 // The process's environment variables.
 std::map<std::string, std::string> Environment();
