@@ -7,12 +7,33 @@
 #include "archive/format/catalog.h"
 #include "archive/format/holes.h"
 #include "archive/format/prefetcher.h"
+#include "base/wire.h"
 
 namespace strata::archive {
 namespace {
 
 // Overlaps are compared this many entries back.
 constexpr size_t kSeenEntries = 1 << 18;
+
+// Whether the entry adds a user or changes a password. Releases up to 1.4.0
+// archived the password where later ones archive its hash, so two members may
+// have written such an entry differently.
+bool SetsPassword(const raft::Entry& entry) {
+  constexpr uint32_t kUserAdd = 1100;
+  constexpr uint32_t kUserChangePassword = 1103;
+  wire::Reader reader(entry.data);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == kUserAdd || field.number == kUserChangePassword) {
+      return entry.type == raft::EntryType::kNormal;
+    }
+  }
+  return false;
+}
+
+// An entry without checksums, which then has 0, is not compared.
+bool Agrees(const EntryChecksums& seen, uint32_t checksum) {
+  return seen.Has(checksum) || seen.Has(0);
+}
 
 }  // namespace
 
@@ -128,7 +149,7 @@ Status Cursor::Compare(const SegmentName& name, const Segment& segment,
                        LogIndex until) {
   const Seen* const before = FindSeen(name.first - 1);
   if (before != nullptr && segment.previous != 0 &&
-      !before->checksums.Has(segment.previous)) {
+      !Agrees(before->checksums, segment.previous)) {
     return Disagree(name, name.first);
   }
   for (const ArchivedEntry& archived : segment.entries) {
@@ -137,7 +158,7 @@ Status Cursor::Compare(const SegmentName& name, const Segment& segment,
     if (seen == nullptr) continue;
     const bool both_known =
         seen->revision != Revision() && archived.revision != Revision();
-    if (!seen->checksums.Has(EntryChecksum(archived.entry)) ||
+    if (!Agrees(seen->checksums, EntryChecksum(archived.entry)) ||
         (both_known && seen->revision != archived.revision)) {
       return Disagree(name, archived.entry.index);
     }
@@ -167,8 +188,10 @@ void Cursor::KeepNew(const SegmentName& name, Segment* segment) {
   });
   if (segment->entries.empty()) return;
   for (const ArchivedEntry& archived : segment->entries) {
-    seen_.push_back(
-        {EntryChecksums(archived.entry), archived.revision, archived.time});
+    seen_.push_back({SetsPassword(archived.entry)
+                         ? EntryChecksums()
+                         : EntryChecksums(archived.entry),
+                     archived.revision, archived.time});
     if (seen_.size() > kSeenEntries) seen_.pop_front();
   }
   position_ = segment->entries.back().position();

@@ -1,10 +1,16 @@
 #include "archive/writer/history.h"
 
 #include <algorithm>
+#include <string>
+#include <string_view>
 #include <variant>
 
 #include "archive/format/segment.h"
 #include "archive/writer/log_range.h"
+#include "base/base64.h"
+#include "base/bytes.h"
+#include "base/wire.h"
+#include "server/auth/password.h"
 #include "server/lineage/history.h"
 #include "server/state/command.h"
 
@@ -31,6 +37,72 @@ bool IsUnique(const LocalEntry& entry) {
       std::get_if<etcdserverpb::InternalRaftRequest>(&*command);
   return request != nullptr &&
          (request->header().id() != 0 || request->v2().id() != 0);
+}
+
+// The fields of InternalRaftRequest whose messages have a password.
+constexpr uint32_t kAuthenticateField = 1012;
+constexpr uint32_t kUserAddField = 1100;
+constexpr uint32_t kChangePasswordField = 1103;
+
+bool MayHavePassword(const LocalEntry& entry) {
+  if (entry.type != raft::EntryType::kNormal) return false;
+  wire::Reader reader(entry.data);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == kAuthenticateField || field.number == kUserAddField ||
+        field.number == kChangePasswordField) {
+      return true;
+    }
+  }
+  return false;
+}
+
+// Returns whether `request` had a password. etcd 3.4 logs no hash beside it.
+// Every member must archive the same bytes, so the salt comes from the entry.
+template <typename Request>
+bool ReplacePassword(const LocalEntry& entry, uint64_t request_id,
+                     Request* request) {
+  const std::string& password = request->password();
+  if (password.empty()) return false;
+  if (request->hashedpassword().empty()) {
+    server::PasswordSalt salt;
+    StoreBig64(salt.data(), request_id);
+    StoreBig64(salt.data() + sizeof(uint64_t), entry.position.index.value());
+    // As in AuthStore, a zero byte ends a password that is not too long.
+    const size_t bytes = password.size() > server::kMaxPasswordBytes
+                             ? password.size()
+                             : password.find('\0');
+    const StatusOr<std::string> hash = server::HashPassword(
+        password.substr(0, bytes), server::kDefaultBcryptCost, salt);
+    // The members rejected what cannot be hashed. A replay rejects "!".
+    request->set_hashedpassword(hash.ok() ? EncodeBase64(*hash) : "!");
+  }
+  request->clear_password();
+  return true;
+}
+
+// At level 3.4 a cluster logs new passwords in clear text, because etcd needs
+// them. A replay needs only their hashes. The result may refer to `buffer`.
+LocalEntry WithoutClearPassword(LocalEntry entry, std::string* buffer) {
+  etcdserverpb::InternalRaftRequest request;
+  if (!MayHavePassword(entry) ||
+      !request.ParseFromString(std::string(entry.data))) {
+    return entry;
+  }
+  const uint64_t id = request.header().id();
+  bool had_one = false;
+  if (request.has_auth_user_add()) {
+    had_one = ReplacePassword(entry, id, request.mutable_auth_user_add());
+  } else if (request.has_auth_user_change_password()) {
+    had_one =
+        ReplacePassword(entry, id, request.mutable_auth_user_change_password());
+  } else if (!request.authenticate().password().empty()) {
+    had_one = true;
+    request.mutable_authenticate()->clear_password();
+  }
+  if (!had_one) return entry;
+  *buffer = request.SerializeAsString();
+  entry.data = *buffer;
+  return entry;
 }
 
 }  // namespace
@@ -63,6 +135,13 @@ bool History::LoadWindow(LogIndex from) {
 }
 
 void History::Read(LogIndex from, const EntryVisitor& visit) {
+  std::string buffer;
+  ReadLogged(from, [&](const LocalEntry& entry) {
+    return visit(WithoutClearPassword(entry, &buffer));
+  });
+}
+
+void History::ReadLogged(LogIndex from, const EntryVisitor& visit) {
   if (!LoadWindow(from)) return backlog_->Read(from, visit);
   const Position opened = backlog_->opened().position;
   auto entry = std::ranges::lower_bound(window_, from, {}, &raft::Entry::index);
@@ -77,10 +156,13 @@ void History::Read(LogIndex from, const EntryVisitor& visit) {
 
 std::optional<EntryDigest> History::Digest(LogIndex index) {
   std::optional<EntryDigest> digest;
-  Read(index, [&](const LocalEntry& entry) {
+  ReadLogged(index, [&](const LocalEntry& entry) {
     if (entry.position.index != index) return false;
+    std::string buffer;
+    const std::string_view archived = WithoutClearPassword(entry, &buffer).data;
     digest = {
-        .checksums = EntryChecksums(index, entry.term, entry.type, entry.data),
+        .checksums = {.archived = {index, entry.term, entry.type, archived},
+                      .logged = {index, entry.term, entry.type, entry.data}},
         .revision = entry.position.revision,
         .unique = IsUnique(entry)};
     return false;

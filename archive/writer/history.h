@@ -19,9 +19,19 @@ namespace strata::archive {
 // A proof compares at most this many entries.
 inline constexpr uint64_t kMaxProofEntries = 256;
 
+// The checksums that any release may have archived for an entry of the log.
+struct LocalChecksums {
+  bool Has(uint32_t checksum) const {
+    return archived.Has(checksum) || logged.Has(checksum);
+  }
+
+  EntryChecksums archived = {};
+  EntryChecksums logged = {};  // differs only if the log has a password
+};
+
 // What a proof needs to know about an entry.
 struct EntryDigest {
-  EntryChecksums checksums = {};
+  LocalChecksums checksums = {};
   Revision revision = {};  // 0: unknown
   // The entry has a request id or a nonce, so no other history has the same
   // one.
@@ -49,7 +59,7 @@ class History {
   LogIndex opened() const { return backlog_->opened().position.index; }
   LogIndex CompleteAfter() const { return backlog_->CompleteAfter(); }
   bool has_fillers() const { return source_->SharesLog(); }
-  // As Backlog::Read.
+  // As Backlog::Read, but with hashes in place of passwords in clear text.
   void Read(LogIndex from, const EntryVisitor& visit);
   std::optional<EntryDigest> Digest(LogIndex index);
   // As much of it as is known, also if the entry itself is gone.
@@ -60,6 +70,8 @@ class History {
   void ForgetLog();
 
  private:
+  // Visits the entries as the log has them.
+  void ReadLogged(LogIndex from, const EntryVisitor& visit);
   // Whether window_ has an entry at or after `from`.
   bool LoadWindow(LogIndex from);
 
