@@ -7,8 +7,7 @@
 namespace strata::ctl {
 namespace {
 
-// Prompts twice without echo or, if not interactive, reads the first word of a
-// line.
+// Prompts twice without echo or, if not interactive, reads a line of one word.
 line::Outcome ReadPassword(Context& context, const std::string& user,
                            bool interactive, std::string* password) {
   if (!interactive) {
@@ -18,9 +17,11 @@ line::Outcome ReadPassword(Context& context, const std::string& user,
     if (!text.ok()) return {text.status(), line::Exit::kBadArguments};
     std::istringstream words(*text);
     if (std::string more; words >> *password >> more) {
-      *context.err << "Warning: as in etcdctl, the password ends at the first "
-                      "space; --interactive=true reads the whole line\n";
+      return line::Outcome::BadArguments(
+          "the password has a space, at which etcdctl would cut it off; "
+          "--interactive=true reads the whole line");
     }
+    if (password->empty()) return line::Outcome::BadArguments("empty password");
     return {};
   }
   const auto first = context.AskSecretly("Password of " + user + ": ");
