@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/env.h"
+#include "rpc/http/access.h"
 #include "rpc/members/join.h"
 #include "rpc/members/leader_client.h"
 #include "rpc/members/member_routes.h"
@@ -211,7 +212,7 @@ Status PeerPort::Serve(const std::vector<ListenUrl>& urls, server::Node* node,
 Status PeerPort::Listen(const std::vector<ListenUrl>& urls,
                         std::vector<rpc::HttpRoute> routes) {
   server_ = rpc::HttpServer::New(
-      &thread_, std::move(routes),
+      &thread_, rpc::WithoutPages(std::move(routes)),
       {.body_timeout = kBodyTimeout, .write_timeout = kWriteTimeout});
   std::vector<rpc::PortMuxAddress> addresses;
   for (const ListenUrl& url : urls) {
