@@ -174,6 +174,10 @@ Status SetClients(const MemberOptions& options, ServerOptions* server) {
                                  .url = options.metrics_url,
                                  .tls_field = "client_tls",
                                  .tls = &options.client_tls}));
+  RETURN_IF_ERROR(
+      Require(options.client_tls.ca_file.empty() ||
+                  std::ranges::all_of(server->client_urls, &ListenUrl::tls),
+              "client_url", "https if clients must present a certificate"));
   std::vector<ListenUrl> all = server->client_urls;
   all.insert(all.end(), server->metrics_urls.begin(),
              server->metrics_urls.end());

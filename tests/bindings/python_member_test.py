@@ -144,6 +144,8 @@ class MemberTest(stores.Case):
             "^keep_revisions must be": {"keep_revisions": -1},
             "peer_cert_file": {"peers": {"a": new_url("https")}},
             "client_url": {"client_url": "no URL"},
+            "must present a certificate": {"client_url": url, "metrics_url": new_url("https"), "client_ca_file": "ca",
+                                           "client_cert_file": "cert", "client_key_file": "key"},
         }.items():
             with self.subTest(options):
                 with self.assertRaisesRegex(strata.InvalidArgumentError, message) as raised:
