@@ -479,6 +479,8 @@ class ConnectTest(stores.Case):
         self.assertEqual(3, put(token=token, ca_file=None, trust_any_server=True))
         self.assertRaises(strata.PermissionDeniedError, put)
         self.assertRaises(strata.UnauthenticatedError, put, token="forged")
+        self.assertRaisesRegex(strata.InvalidArgumentError, "without TLS", strata.connect, f"http://127.0.0.1:{plain}",
+                               ca_file=authority.cert)
         with self.assertRaisesRegex(strata.Error, "authentication failed") as refused:
             put(user="root", password="wrong")
         self.assertEqual("auth_failed", refused.exception.reason)

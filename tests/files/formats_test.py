@@ -188,8 +188,9 @@ class InputTest(Case):
                 return said if said.startswith("failed") else self.ctl("--user=ann:new", "user", "get", "ann")
 
             saving.check_all(self, "new\n", change, "User: ann\nRoles:\n", WIDE)
-            self.assertIn("ends at the first space", self.ctl("--user=root:secret", "user", "add", "bob",
-                                                              "--interactive=false", stdin=b"two words\n"))
+            add = "--user=root:secret", "user", "add", "bob", "--interactive=false"
+            for data, said in (b"two words\n", "has a space"), (b"", "empty password"), (b"word\n", "created"):
+                self.assertIn(said, self.ctl(*add, stdin=data))
             # At a prompt, spaces are part of the password.
             saving.check_all(self, "secret\n", lambda data: self.ctl("--user=root", "user", "list", stdin=data),
                              "Password: \nann\nbob\nroot\n",
