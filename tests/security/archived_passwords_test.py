@@ -12,8 +12,8 @@ def content(path):
     stored = path.read_bytes()
     frame = stored[stored.index(b"\x28\xb5\x2f\xfd"):-4]
     unpacked = ctypes.create_string_buffer(1 << 20)
-    size = ctypes.CDLL("libzstd.so.1").ZSTD_decompress(unpacked, ctypes.c_size_t(len(unpacked)), frame,
-                                                      ctypes.c_size_t(len(frame)))
+    decompress = ctypes.CDLL("libzstd.so.1").ZSTD_decompress
+    size = decompress(unpacked, ctypes.c_size_t(len(unpacked)), frame, ctypes.c_size_t(len(frame)))
     assert size > 0, path
     return unpacked.raw[:size]
 

@@ -22,8 +22,10 @@ class NamespaceTest(Case):
     def test_the_cluster_is_out_of_reach(self):
         for command in ("snapshot save shop.db", f"compaction {self.member.revision()}", "defrag", "endpoint hashkv",
                         "lease list", "member remove 1", "user add a:b", "role list", "auth enable"):
-            self.assertIn(OUTSIDE, self.proxy.ctl(*command.replace("shop.db", f"{self.root}/db").split()).stderr.decode())
-        for path, body in ("maintenance/snapshot", {}), ("maintenance/alarm", {"action": "ACTIVATE", "alarm": "NOSPACE"}):
+            done = self.proxy.ctl(*command.replace("shop.db", f"{self.root}/db").split())
+            self.assertIn(OUTSIDE, done.stderr.decode())
+        for path, body in (("maintenance/snapshot", {}),
+                           ("maintenance/alarm", {"action": "ACTIVATE", "alarm": "NOSPACE"})):
             with self.assertRaisesRegex(OSError, "403"):
                 self.proxy.ask(path, body)
         self.assertIn("old", self.member.must("get", "bank/password", f"--rev={self.first}"))
@@ -31,7 +33,8 @@ class NamespaceTest(Case):
                     f"--listen-addr=127.0.0.1:{server.free_port()}", f"--endpoints={self.member.endpoint}")
 
     def test_a_client_works(self):
-        for command in "put a b", "get a", "history a", "endpoint health", "endpoint status", "member list", "alarm list":
+        for command in ("put a b", "get a", "history a", "endpoint health", "endpoint status", "member list",
+                        "alarm list"):
             self.expect(0, "", *self.ctl, *command.split())
 
     def test_only_a_lease_of_the_namespace_is_revoked(self):

@@ -68,8 +68,8 @@ class TlsFlagsTest(Case):
         self.expect(0, "OK", *put, f"--endpoints=http://{member.endpoint}", "--cacert=", ETCDCTL_CACERT="certs/ca.crt")
 
     def test_an_s3_ca_needs_https(self):
-        self.expect(1, "without TLS", STRATAUTL, "archive", "list", "s3://bucket/a", "--archive-s3-ca-file=certs/ca.crt",
-                    f"--archive-s3-endpoint=http://127.0.0.1:{server.free_port()}",
+        self.expect(1, "without TLS", STRATAUTL, "archive", "list", "s3://bucket/a",
+                    "--archive-s3-ca-file=certs/ca.crt", f"--archive-s3-endpoint=http://127.0.0.1:{server.free_port()}",
                     AWS_ACCESS_KEY_ID="id", AWS_SECRET_ACCESS_KEY="secret")
 
 
