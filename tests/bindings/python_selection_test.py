@@ -59,7 +59,7 @@ class SelectionTests:
         self.db.put(b"conf/a", b"1", ttl="1h")
         then = self.db.load({b"conf/secret": b"1", b"conf/z": b"1", b"other": b"1"})
         moment = datetime.datetime.now()
-        self.db.compact(self.db.load(dict.fromkeys((b"conf/a", b"conf/secret", b"conf/z", b"other"), b"2")))
+        self.admin.compact(self.db.load(dict.fromkeys((b"conf/a", b"conf/secret", b"conf/z", b"other"), b"2")))
         self.admin.purge(b"conf/secret")
         self.assertRaises(strata.CompactedError, lambda: list(self.db.iterator(prefix=b"conf/", revision=then)))
         view, known = self.db.view(at=moment, skip_gaps=True), [b"conf/a", b"conf/z"]
@@ -76,14 +76,14 @@ class SelectionTests:
 
     def test_an_undo_restores_a_listed_version_with_its_deadline(self) -> None:
         good = self.db.put(b"a", b"1", ttl="1h").revision
-        self.db.compact(self.db.put(b"other", b"").revision)
+        self.admin.compact(self.db.put(b"other", b"").revision)
         self.db.delete(b"a")
         self.assertTrue(self.db.undo(good, key=b"a").complete)
         self.assertEqual([b"a"], list(self.admin.deadlines()))
 
     def test_a_time_before_all_history(self) -> None:
         self.db.put(b"a", b"1")
-        self.db.compact(self.db.put(b"a", b"2").revision)
+        self.admin.compact(self.db.put(b"a", b"2").revision)
         self.db.put(b"b", b"1")
         self.assertRaises(strata.CompactedError, self.db.changes, after="30d")
         self.assertEqual([b"b"], keys(self.db.changes(after="30d", skip_gaps=True)))
