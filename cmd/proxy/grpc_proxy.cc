@@ -11,6 +11,7 @@
 #include "cmd/proxy/cluster/callers.h"
 #include "cmd/proxy/cluster/order_layer.h"
 #include "cmd/proxy/cluster/prefix_layer.h"
+#include "cmd/proxy/confinement.h"
 #include "cmd/proxy/endpoint_sync.h"
 #include "cmd/proxy/http_paths.h"
 #include "cmd/proxy/keep_alives.h"
@@ -19,6 +20,7 @@
 #include "proto/rpc.pb.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/grpc/grpc_server.h"
+#include "rpc/http/access.h"
 #include "rpc/http/server.h"
 #include "rpc/monitor/call_stats.h"
 #include "rpc/monitor/metric_families.h"
@@ -89,6 +91,7 @@ class GrpcProxyImpl : public GrpcProxy {
     if (mux_ != nullptr) mux_->Shutdown();
     if (grpc_ != nullptr) grpc_->Shutdown(grace);
     if (http_ != nullptr) http_->Shutdown(grace);
+    if (metrics_ != nullptr) metrics_->Shutdown(grace);
   }
 
  private:
@@ -102,6 +105,7 @@ class GrpcProxyImpl : public GrpcProxy {
     add(std::make_unique<proxy::CacheLayer>(cluster_.get(), &cache_));
     if (options_.ordered_reads) add(std::make_unique<proxy::OrderLayer>(top_));
     if (!options_.key_prefix.empty()) {
+      unprefixed_ = top_;
       add(std::make_unique<proxy::PrefixLayer>(top_, options_.key_prefix));
     }
   }
@@ -119,6 +123,9 @@ class GrpcProxyImpl : public GrpcProxy {
       *std::ranges::find(methods, method.path, &rpc::StreamMethod::path) =
           std::move(method);
     }
+    if (unprefixed_ != nullptr) {
+      ConfineMethods(unprefixed_, options_.key_prefix, &methods);
+    }
     return methods;
   }
 
@@ -129,7 +136,8 @@ class GrpcProxyImpl : public GrpcProxy {
     const std::vector<rpc::StreamMethod> methods = calls_->Observe(Methods());
     ASSIGN_OR_RETURN(grpc_, rpc::GrpcServer::Start(options_.grpc, {}, methods));
     paths_ = std::make_unique<proxy::HttpPaths>(
-        cluster_.get(), options_.cluster_tls, [this] { return Metrics(); });
+        cluster_.get(), options_.cluster_tls, [this] { return Metrics(); },
+        /*confined=*/unprefixed_ != nullptr);
     std::vector<rpc::HttpRoute> routes = rpc::GatewayRoutes(
         {.loop = cluster_->loop(),
          .max_request_bytes = options_.grpc.max_request_bytes},
@@ -137,7 +145,11 @@ class GrpcProxyImpl : public GrpcProxy {
     for (rpc::HttpRoute& route : paths_->Routes()) {
       routes.push_back(std::move(route));
     }
-    http_ = rpc::HttpServer::New(http_threads_.threads(), std::move(routes));
+    http_ = rpc::HttpServer::New(http_threads_.threads(),
+                                 rpc::WithoutPages(std::move(routes)));
+    // These addresses may lack TLS, so they must not serve the API.
+    metrics_ = rpc::HttpServer::New(http_threads_.threads(),
+                                    rpc::WithoutPages(paths_->Routes()));
     std::vector<rpc::PortMuxAddress> addresses = {
         {.address = options_.listen_address,
          .grpc = grpc_.get(),
@@ -146,7 +158,7 @@ class GrpcProxyImpl : public GrpcProxy {
          .tls = options_.tls}};
     for (const auto& [address, tls] : options_.metrics) {
       addresses.push_back({.address = address,
-                           .http = http_.get(),
+                           .http = metrics_.get(),
                            .plain = tls == nullptr,
                            .tls = tls});
     }
@@ -217,7 +229,8 @@ class GrpcProxyImpl : public GrpcProxy {
   proxy::AnswerCache cache_;
   std::unique_ptr<client::Channel> cluster_;
   std::vector<std::unique_ptr<proxy::ChannelLayer>> layers_;
-  client::Channel* top_ = nullptr;  // of the layers
+  client::Channel* top_ = nullptr;         // of the layers
+  client::Channel* unprefixed_ = nullptr;  // below the namespace, if any
 
   // Bound to the channel's thread.
   std::unique_ptr<proxy::WatchProxy> watches_;
@@ -229,6 +242,7 @@ class GrpcProxyImpl : public GrpcProxy {
   std::unique_ptr<proxy::HttpPaths> paths_;
   std::unique_ptr<rpc::GrpcServer> grpc_;
   std::unique_ptr<rpc::HttpServer> http_;
+  std::unique_ptr<rpc::HttpServer> metrics_;
   std::unique_ptr<rpc::PortMux> mux_;
 };
 
