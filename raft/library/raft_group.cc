@@ -19,6 +19,7 @@
 #include "base/random.h"
 #include "base/shortage.h"
 #include "raft/group/member.h"
+#include "rpc/http/access.h"
 #include "rpc/http/server.h"
 #include "rpc/net/address.h"
 #include "rpc/net/io_thread.h"
@@ -196,7 +197,8 @@ Status RunningMember::Serve(const RaftGroupOptions& options,
                             const std::string& address) {
   // The body timeout is long, because the sender of a snapshot may spend a long
   // time reading its disk between two pieces.
-  server_ = rpc::HttpServer::New(&port_thread_, transport_->Routes(),
+  server_ = rpc::HttpServer::New(&port_thread_,
+                                 rpc::WithoutPages(transport_->Routes()),
                                  {.body_timeout = std::chrono::seconds(60),
                                   .write_timeout = std::chrono::seconds(5)});
   ASSIGN_OR_RETURN(

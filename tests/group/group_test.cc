@@ -153,6 +153,17 @@ class GroupTest : public testing::Test {
   std::map<std::string, Process> processes_;
 };
 
+TEST_F(GroupTest, ThePortServesNoWebPage) {
+  Found({"a"});
+  const std::string probe =
+      "curl --silent --fail --noproxy '*' --output /dev/null http://" +
+      options_.peers["a"] + "/raft/probing";
+  // NOLINTBEGIN(concurrency-mt-unsafe)
+  EXPECT_EQ(std::system(probe.c_str()), 0);
+  EXPECT_NE(std::system((probe + " -H 'Origin: http://a.test'").c_str()), 0);
+  // NOLINTEND(concurrency-mt-unsafe)
+}
+
 TEST_F(GroupTest, EveryMemberProposesAndReadsOverTls) {
   UseTls("ours/member");
   Found({"a", "b", "c"});
