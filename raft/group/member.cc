@@ -48,6 +48,45 @@ Status MachineIsAhead(uint64_t command, const std::string& directory) {
       " ends before it; the two do not belong together");
 }
 
+Status CheckChange(const Roster& roster, const SeatChange& change) {
+  if (change.kind != SeatChange::Kind::kFound &&
+      change.version != roster.version())
+    return {Code::kAborted, "the members have changed meanwhile"};
+  return roster.Check(change);
+}
+
+// The roles that the members have once all of `entries` are committed.
+Roster RosterAfter(Roster roster, const std::vector<Entry>& entries) {
+  for (const Entry& entry : entries) {
+    if (entry.type == EntryType::kNormal) continue;
+    const StatusOr<ConfChange> conf = DecodeConfChange(entry.data);
+    const auto change =
+        conf.ok() ? SeatChange::Decode(conf->context) : conf.status();
+    if (!change.ok()) continue;
+    // A promotion is proposed only for a member that has claimed its seat.
+    roster.Claim(IdOfName(change->name), /*incarnation=*/1);
+    if (CheckChange(roster, *change).ok()) roster.Apply(*change);
+  }
+  return roster;
+}
+
+// With these options, the loss of the directory would found a second group.
+Status CheckListsOthers(const RaftGroupOptions& options, const Roster& roster) {
+  if (options.join || options.peers.size() > 1 ||
+      !roster.Find(IdOfName(options.name)).is_member()) {
+    return Status::Ok();
+  }
+  for (const auto& [id, seat] : roster.seats()) {
+    if (seat.role != Seat::Role::kVoter || seat.name == options.name) continue;
+    return FailedPreconditionError(
+        "`peers` names only this member, but its group also has \"" +
+        Printable(seat.name) +
+        "\". If it lost its directory, it would found a second group; list the "
+        "other members in `peers`, or set `join`");
+  }
+  return Status::Ok();
+}
+
 Status MemberWasRemoved() {
   return FailedPreconditionError("this member was removed from its group")
       .WithReason(Reason::kMemberRemoved);
@@ -122,6 +161,8 @@ StatusOr<std::unique_ptr<GroupMember>> GroupMember::Open(
 Status GroupMember::Recover() {
   const Snapshot snapshot = AsSnapshot(dir_.snapshot);
   ASSIGN_OR_RETURN(roster_, RosterIn(snapshot));
+  RETURN_IF_ERROR(
+      CheckListsOthers(options_, RosterAfter(roster_, dir_.log.entries)));
   gate_.SetRoster(roster_);
   commands_ = CommandsIn(snapshot);
   RETURN_IF_ERROR(FaultDomain::RunCallback(
@@ -349,10 +390,7 @@ void GroupMember::ApplyEntry(const CommittedEntry& committed,
 Status GroupMember::CheckConfChange(const Entry& entry) {
   ASSIGN_OR_RETURN(const ConfChange conf, DecodeConfChange(entry.data));
   ASSIGN_OR_RETURN(const SeatChange change, SeatChange::Decode(conf.context));
-  if (change.kind != SeatChange::Kind::kFound &&
-      change.version != roster_.version())
-    return {Code::kAborted, "the members have changed meanwhile"};
-  return roster_.Check(change);
+  return CheckChange(roster_, change);
 }
 
 void GroupMember::ApplyConfChange(const Entry& entry, const Status& admitted) {

@@ -185,7 +185,9 @@ TEST_F(GroupTest, OneMemberGrowsThroughASnapshotAndIsRemoved) {
   EXPECT_EQ(At("b")->AddMember("a", NewAddress()).reason(),
             Reason::kMemberExists);
   options_.peers = {{"b", options_.peers["b"]}};
-  Start("b");
+  EXPECT_THAT(TryStart("b", /*joins=*/false).message(),
+              HasSubstr("names only this member"));
+  Start("b", /*joins=*/true);
   EXPECT_EQ(Count("b"), 201u);
   EXPECT_EQ(At("b")->GetStatus().members.size(), 2u);
 }
@@ -232,6 +234,22 @@ TEST_F(GroupTest, ALostDirectoryCannotComeBackUnderItsName) {
   options_.peers["d"] = options_.peers.extract("c").mapped();
   Grow("a", "d");
   EXPECT_EQ(Count("d"), 3u);
+}
+
+TEST_F(GroupTest, TheFounderOfAGrownGroupMustListTheOthers) {
+  Found({"a"});
+  Grow("a", "b");
+  Propose("a", 1);
+  const auto both = std::exchange(options_.peers, {{"a", options_.peers["a"]}});
+  EXPECT_THAT(TryStart("a", /*joins=*/false).message(),
+              HasSubstr("names only this member"));
+  options_.peers = both;
+  Start("a");
+  ASSERT_EQ(At("a")->RemoveMember("b"), Status::Ok());
+  Propose("a", 1);
+  options_.peers.erase("b");
+  Start("a");
+  EXPECT_EQ(Count("a"), 2u);
 }
 
 TEST_F(GroupTest, ASoleFounderThatLostItsDirectoryStops) {
