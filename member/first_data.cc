@@ -23,7 +23,7 @@ using server::StartPlan;
 
 constexpr Duration kArchivePollPeriod = std::chrono::seconds(3);
 constexpr Duration kFirstDataPoll = std::chrono::milliseconds(20);
-// How long an archive may delay a start that does not depend on it.
+// How long a start that restores nothing waits for a silent archive.
 constexpr Duration kArchivePatience = std::chrono::seconds(5);
 constexpr uint64_t kSnapshotRevisionBump = 1'000'000'000;
 
@@ -215,9 +215,7 @@ Status FirstData::Prepare(const std::function<bool(Duration)>& pause,
 Status FirstData::PrepareNow() {
   ASSIGN_OR_RETURN(const StartPlan plan, Plan());
   if (plan.action == StartPlan::Action::kRestore) return Restore(plan.cause);
-  if (plan.action != StartPlan::Action::kFound) return plan.status;
-  if (!plan.status.ok()) logger_->Warn(plan.status.message());
-  return Status::Ok();
+  return plan.status;
 }
 
 StatusOr<StartPlan> FirstData::Plan() {
@@ -232,6 +230,10 @@ StatusOr<StartPlan> FirstData::Plan() {
 StatusOr<server::StartFacts::Archive> FirstData::InspectArchive() const {
   using Found = server::StartFacts::Archive;
   const StatusOr<bool> has_data = HasData(own_->archive);
+  if (has_data.status().code() == Code::kCanceled) {
+    return Found{
+        .error = UnavailableError(options_.archive.url + " does not respond")};
+  }
   if (!has_data.ok() || !*has_data) return Found{.error = has_data.status()};
   Found found{.has_data = true};
   if (given_ && given_->archive.UrlOf("") == own_->archive.UrlOf("")) {

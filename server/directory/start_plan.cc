@@ -306,19 +306,13 @@ StartPlan PlanWithArchivedData(const StartFacts& facts) {
 }
 
 StartPlan PlanWithUnreadableArchive(const StartFacts& facts) {
-  const StartFacts::Flags& flags = facts.flags;
-  if (!flags.auto_rejoin && !flags.restore_archive && !flags.restore_flags) {
-    return {
-        Action::kFound, Cause::kArchiveUnreadable,
-        UnavailableError("starting empty, although the archive " +
-                         flags.archive + " cannot be read and may have data")};
-  }
   return StopBecause(
       facts, Cause::kArchiveUnreadable,
       UnavailableError(
           "cannot tell whether the archive has data to restore: " +
           facts.archive->error.message() +
-          "; make it readable, or set --archive-bootstrap=ignore"));
+          ". Make it readable, or start empty with --archive-bootstrap=ignore "
+          "(in a program: ignore_archived_data)"));
 }
 
 // For a member of a cluster that has no data yet.

@@ -105,7 +105,6 @@ struct StartPlan {
     kIncomplete,  // the node reports what is missing
     // kFound
     kNoBackup,
-    kArchiveUnreadable,  // also kWait and kRefuse
     kLateFounder,
     // kJoin
     kEmpty,  // may end with all_empty instead
@@ -132,6 +131,7 @@ struct StartPlan {
     kPeerRestores,
     kPeersFounded,
     // kWait with --auto-rejoin, and otherwise kRefuse
+    kArchiveUnreadable,
     kArchiveHasData,
     kRestoreFlagsOutdated,
     kNothingToRecover,

@@ -318,7 +318,7 @@ TEST(StartPlanTest, AnEmptyDirectory) {
        kRefuse,
        kRestoreFlagsOutdated,
        "outdated"},
-      {{Unreadable}, kFound, kArchiveUnreadable, "starting empty"},
+      {{Unreadable}, kRefuse, kArchiveUnreadable, "bootstrap=ignore"},
       {{Unreadable, RestoresOwn}, kRefuse, kArchiveUnreadable, "away"},
       {{Unreadable, RestoresGiven}, kRefuse, kArchiveUnreadable, "away"},
       {{Unreadable, AllEmpty}, kWait, kArchiveUnreadable, "away"},

@@ -272,7 +272,7 @@ class StandbyTest(unittest.TestCase):
 
     def test_status_shows_failing_archiving_of_a_healthy_member(self):
         self.archive.go_away()
-        primary = self.primary()
+        primary = self.primary("--archive-bootstrap=ignore")
         primary.wait("the error", lambda: "archiving fails: lag " in self.must(primary, "endpoint", "status"))
         self.must(primary, "endpoint", "health")
         self.assertNotIn("archiving", str(primary.ctl("endpoint", "status", "-w", "json").stdout))

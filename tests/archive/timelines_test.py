@@ -239,7 +239,7 @@ class TimelinesTest(unittest.TestCase):
 
     def test_starts_and_writes_while_the_destination_is_away(self):
         self.destination.go_away()
-        with self.single() as member:
+        with self.single("data", "--archive-bootstrap=ignore") as member:
             member.put("a", "value")
             cluster.wait("an error", lambda: harness.metric(member, "errors_total") > 0)
             self.assertGreater(harness.metric(member, "lag_seconds"), 0)

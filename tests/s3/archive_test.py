@@ -63,7 +63,8 @@ class OnS3(faults_test.FaultsTest):
         valid = file.read_text()
         file.write_text(valid.replace(s3_server.SECRET_KEY, "hunter2"))
         member = self.enterContext(server.Server(faults_test.STRATAD,
-                                                 flags=[*self.destination.flags(), "--log-level=debug"]))
+                                                 flags=[*self.destination.flags(), "--log-level=debug",
+                                                        "--archive-bootstrap=ignore"]))
         member.put("a", "1")
         cluster.wait("the cause in the log", lambda: "check the access key and its secret" in member.log(), 60)
         file.write_text(valid)
