@@ -468,6 +468,19 @@ Status OpenUnsyncedLog(const NodeOptions& options, const NodeDeps& world,
   return wal::RemoveUnsyncedMarker(world.env, paths.wal);
 }
 
+Status CheckNotMemberFolder(Env* env, const NodeOptions& options) {
+  const std::string snap = JoinPath(options.data_dir, layout::kSnap);
+  if (env->Exists(DataPaths(options).snap) ||
+      !(env->Exists(engine::BackendPath(snap, BackendKind::kBtree)) ||
+        env->Exists(engine::BackendPath(snap, BackendKind::kLevelDb)))) {
+    return Status::Ok();
+  }
+  return FailedPreconditionError(
+      options.data_dir +
+      " is the folder `member` of a data directory, and an empty store would "
+      "be created inside it; use the directory that contains `member`");
+}
+
 }  // namespace
 
 StatusOr<std::unique_ptr<engine::Backend>> OpenTables(
@@ -507,6 +520,7 @@ Status CheckNotGroup(Env* env, const std::string& directory) {
 
 Status CheckDirectoryKind(Env* env, const NodeOptions& options) {
   RETURN_IF_ERROR(CheckNotGroup(env, options.data_dir));
+  RETURN_IF_ERROR(CheckNotMemberFolder(env, options));
   if (!env->Exists(layout::InMember(StandbyPath(options), layout::kSnap)) ||
       env->Exists(DataPaths(options).snap)) {
     return Status::Ok();
