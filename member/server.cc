@@ -73,6 +73,13 @@ StatusOr<std::unique_ptr<archive::Service>> NewArchiveService(
   return archive::Service::New(archive, node, options.env, logger);
 }
 
+// A promotion and a member that replaces itself must not fail for their backup.
+bool NeedsWorkingArchive(const ServerOptions& options,
+                         const server::NodeOptions& node) {
+  return options.archive_bootstrap != ArchiveBootstrap::kIgnore &&
+         options.standby.url.empty() && !(node.auto_rejoin && node.join);
+}
+
 // Implements --bootstrap-defrag-threshold-megabytes, in the background.
 void ShrinkAtStart(const ServerOptions& options, server::Node* node,
                    Logger* logger) {
@@ -261,6 +268,9 @@ Status RunningServer::Open() {
   ASSIGN_OR_RETURN(const server::NodeOptions node, Prepare(&listeners));
   ASSIGN_OR_RETURN(archive_,
                    NewArchiveService(options_, node, archive_logger_));
+  if (archive_ != nullptr && NeedsWorkingArchive(options_, node)) {
+    RETURN_IF_ERROR(archive_->CheckDestination());
+  }
   RETURN_IF_ERROR(OpenDirectory(node, &listeners));
   RETURN_IF_ERROR(NoteOrders(options_, node));
   if (hooks_.on_open != nullptr) {

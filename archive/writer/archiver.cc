@@ -54,7 +54,8 @@ Archiver::Archiver(const ArchiveOptions& options, Deps deps)
                       other_settings_.reset();
                       current_.restorable = {};
                       current_.stats.revision = {};
-                    }},
+                    },
+                .on_checked = deps_.on_checked},
                deps_.backlog->opened().position.index),
       bases_({.archive = deps_.worker_archive,
               .source = deps_.source,

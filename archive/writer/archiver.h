@@ -45,6 +45,10 @@ class Archiver {
     Logger* logger = nullptr;
     uint64_t random_seed = 0;
     std::function<void()> on_progress = nullptr;  // on `loop`; may be null
+    // The archive has responded. Gets the error for clients if it records that
+    // a restore or a promotion has replaced the cluster, and otherwise OK. On
+    // `loop`; may be null.
+    std::function<void(const Status&)> on_checked = nullptr;
   };
 
   struct Progress {

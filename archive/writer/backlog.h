@@ -42,7 +42,7 @@ using EntryVisitor = std::function<bool(const LocalEntry&)>;
 // either can prove that a timeline is this store's own.
 //
 // Thread-safe, apart from EntryObserver's calls, which come one at a time.
-class Backlog final : public server::EntryObserver {
+class Backlog : public server::EntryObserver {
  public:
   // A state that the node has reached.
   struct Point {

@@ -10,6 +10,15 @@ namespace {
 
 constexpr Duration kBookmarkPeriod = std::chrono::seconds(10);
 
+// OK if `record` is empty.
+Status ReplacedError(const std::string& record) {
+  if (record.empty()) return Status::Ok();
+  return FailedPreconditionError(
+      "this cluster has been replaced, as the archive records in " + record +
+      ". Stop it, and use the new cluster. If that was only a rehearsal, "
+      "delete that record, or archive to a new URL");
+}
+
 }  // namespace
 
 Locator::Locator(Deps deps, LogIndex opened)
@@ -106,20 +115,34 @@ Status Locator::Refresh(bool thorough) {
 }
 
 Status Locator::Survey() {
+  ASSIGN_OR_RETURN(const bool found_new, finder_.List());
+  // A new timeline cannot be proven until its first segment is uploaded.
+  if (found_new) RestartWaiting();
+  // A start waits for this, and a proof may take long. An error comes up again
+  // below.
+  if (timeline_ == nullptr) CheckNotReplaced().IgnoreError();
   RETURN_IF_ERROR(FindOrBegin());
   return timeline_ == nullptr ? Status::Ok() : CheckNotReplaced();
 }
 
+// A forcing refuses no client, because the members themselves find out which
+// side continues (server/members/quorum_witness.h).
 Status Locator::CheckNotReplaced() {
-  ASSIGN_OR_RETURN(const std::string by,
-                   finder_.ReplacementOf(timeline_->record()));
-  const Status before = std::exchange(replaced_, Status::Ok());
-  if (by.empty()) return Status::Ok();
-  replaced_ = FailedPreconditionError(
-      "this cluster has been replaced, as the archive records in " + by +
-      ". Its writes do not reach the new cluster, so stop it. If that was only "
-      "a rehearsal, delete that record, or archive to a new URL");
-  if (replaced_ != before) {
+  Status refusal;
+  if (has_archived() && !forced_) {
+    // The new cluster's retention may have deleted the record.
+    const Timeline own = timeline_ != nullptr    ? timeline_->record()
+                         : finder_.Has(last_.id) ? finder_.Get(last_.id)
+                                                 : Timeline{.id = last_.id};
+    ASSIGN_OR_RETURN(const std::string by, finder_.ReplacementOf(own));
+    refusal = ReplacedError(by);
+  }
+  const Status before = std::exchange(
+      replaced_, refusal.ok() && timeline_ != nullptr
+                     ? ReplacedError(finder_.ForcingOf(timeline_->record()))
+                     : refusal);
+  if (deps_.on_checked != nullptr) deps_.on_checked(refusal);
+  if (!replaced_.ok() && replaced_ != before) {
     deps_.logger->Error("this cluster has been replaced",
                         {{"error", replaced_}});
   }
@@ -127,9 +150,6 @@ Status Locator::CheckNotReplaced() {
 }
 
 Status Locator::FindOrBegin() {
-  ASSIGN_OR_RETURN(const bool found_new, finder_.List());
-  // A new timeline cannot be proven until its first segment is uploaded.
-  if (found_new) RestartWaiting();
   TimelineFinder::Found found;
   if (!forced_) {
     ASSIGN_OR_RETURN(found, finder_.Find(last_));

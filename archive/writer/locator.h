@@ -40,6 +40,8 @@ class Locator {
     Logger* logger = nullptr;
     std::function<void()> on_caught_up = nullptr;  // Survey may begin one now
     std::function<void()> on_leave = nullptr;
+    // See Archiver::Deps.
+    std::function<void(const Status&)> on_checked = nullptr;
   };
 
   // Reads the bookmark. `opened` is the last entry that the node opened with.
@@ -52,7 +54,7 @@ class Locator {
   bool has_archived() const { return last_.id != TimelineId(); }
   // Whether a restore or a promotion has made the store.
   bool HasOrigin() const;
-  // Not OK if a restore or a promotion has replaced this cluster.
+  // Not OK if a restore, a promotion or a forcing has replaced this cluster.
   const Status& replaced() const { return replaced_; }
   // The store may have been compacted offline, which only a base records.
   bool edited() const { return edited_; }

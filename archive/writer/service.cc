@@ -8,15 +8,19 @@
 
 #include "archive/store/file_store.h"
 #include "archive/store/url.h"
+#include "archive/writer/bookmark.h"
 #include "archive/writer/node_source.h"
 #include "archive/writer/s3_driver.h"
 #include "base/loop/timer_queue.h"
 #include "base/posix/environment.h"
 #include "server/directory/data_dir.h"
+#include "server/layout.h"
 
 namespace strata::archive {
 namespace {
 
+// How long a silent archive may delay a start, in each of its two checks.
+constexpr Duration kStartPatience = std::chrono::seconds(3);
 constexpr Duration kDrainTime = std::chrono::seconds(9);
 constexpr Duration kLastStepTime = std::chrono::seconds(1);
 constexpr Duration kBriefTime = std::chrono::milliseconds(250);
@@ -111,7 +115,54 @@ Service::~Service() {
   loop_.reset();
 }
 
+bool Service::HasTimeline() const {
+  const StatusOr<Bookmark> bookmark =
+      ReadBookmark(env_, server::layout::InMember(
+                             node_.data_dir, server::layout::kArchiveBookmark));
+  return bookmark.ok() && bookmark->timeline != TimelineId();
+}
+
+Status Service::CheckDestination() {
+  const std::optional<Destination> known =
+      ReadDestination(env_, node_.data_dir);
+  if (known ? known->url == segments_.store->UrlOf("") : HasTimeline()) {
+    return Status::Ok();
+  }
+  Connection probe;
+  RETURN_IF_ERROR(Connect(Keys(), &probe));
+  Status listed;
+  deadline_ = loop_->Now() + kStartPatience;
+  RunAndWait(worker_.get(), &probe,
+             [&] { listed = probe.store->List("", "", 1).status(); });
+  if (listed.code() != Code::kFailedPrecondition &&
+      listed.code() != Code::kPermissionDenied &&
+      listed.code() != Code::kUnauthenticated) {
+    return Status::Ok();
+  }
+  return FailedPreconditionError(
+      "nothing would be backed up, so check the archive's URL: " +
+      listed.message());
+}
+
+// After an error, the next check writes the file again.
+void Service::OnChecked(const Status& refusal) {
+  backlog_.SetRefusal(refusal);
+  const Destination now = {.url = segments_.store->UrlOf(""),
+                           .refusal = refusal.message()};
+  if (now != destination_ && WriteDestination(env_, node_.data_dir, now).ok()) {
+    destination_ = now;
+  }
+  checked_ = true;
+  progressed_.NotifyAll();
+}
+
 void Service::Start(server::Node* node) {
+  const bool may_be_replaced = HasTimeline();
+  destination_ = ReadDestination(env_, node_.data_dir);
+  if (destination_ && destination_->url == segments_.store->UrlOf("") &&
+      !destination_->refusal.empty() && !node_.force_new_cluster) {
+    backlog_.SetRefusal(FailedPreconditionError(destination_->refusal));
+  }
   source_ = NewNodeSource(node, node_, &backlog_);
   barriers_.emplace(source_.get(), backlog_.commit_clock(),
                     barrier_loop_.get());
@@ -138,7 +189,13 @@ void Service::Start(server::Node* node) {
                      .recovering = node_.recovering,
                      .logger = logger_,
                      .random_seed = segments_.archive->RandomId(),
-                     .on_progress = [this] { progressed_.NotifyAll(); }});
+                     .on_progress = [this] { progressed_.NotifyAll(); },
+                     .on_checked = std::bind_front(&Service::OnChecked, this)});
+  const Time deadline = loop_->Now() + kStartPatience;
+  while (may_be_replaced && !checked_ && !Stats().failing &&
+         loop_->Now() < deadline) {
+    AwaitProgress(kWaitPoll);
+  }
 }
 
 StatusOr<Revision> Service::NewestRevision() const {

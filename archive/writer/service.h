@@ -1,6 +1,7 @@
 #ifndef STRATA_ARCHIVE_WRITER_SERVICE_H_
 #define STRATA_ARCHIVE_WRITER_SERVICE_H_
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -11,6 +12,7 @@
 #include "archive/writer/archiver.h"
 #include "archive/writer/backlog.h"
 #include "archive/writer/barrier_timer.h"
+#include "archive/writer/destination.h"
 #include "archive/writer/source.h"
 #include "base/env.h"
 #include "base/logger.h"
@@ -18,6 +20,7 @@
 #include "base/mutex.h"
 #include "server/node/node.h"
 #include "server/options.h"
+#include "server/state/fence.h"
 #include "server/stats/archive_stats.h"
 #include "strata/archive_options.h"
 
@@ -34,7 +37,8 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenStoreByDriver(const std::string& url,
 // An Archiver with its threads and object stores, for one node. It must outlive
 // that node. The owner calls, in this order:
 //
-//   New, Node::Open with observer(), Start, ..., Drain, Node::Stop, Stop
+//   New, CheckDestination, Node::Open with observer(), Start, ..., Drain,
+//   Node::Stop, Stop
 //
 // Stats, NewestRevision, RequestBase, Wait and NewUpload are thread-safe, and
 // may be called from Start on.
@@ -48,7 +52,13 @@ class Service {
                                                 Env* env, Logger* logger);
   ~Service();
 
+  // Fails if the store has never reached this URL, and the destination is
+  // missing or refuses it. One that is merely unreachable passes. Blocks for a
+  // few seconds at most.
+  Status CheckDestination();
   server::EntryObserver* observer() { return &backlog_; }
+  // If the store has archived before, waits a few seconds at most to learn
+  // whether it has been replaced. The node then refuses its clients.
   void Start(server::Node* node);
   // Uploads the backlog, and a base that is needed or in progress. Together
   // with Stop it takes about ten seconds at most, and ends at the first error.
@@ -80,10 +90,16 @@ class Service {
     std::optional<Archive> archive = std::nullopt;
   };
 
+  struct FencedBacklog final : Backlog, server::Fence {
+    using Backlog::Backlog;
+  };
+
   Service(ArchiveOptions options, server::NodeOptions node, Env* env,
           Logger* logger);
 
   Status Connect(const Keys& keys, Connection* connection) const;
+  bool HasTimeline() const;  // according to the bookmark
+  void OnChecked(const Status& refusal);
   void AwaitProgress(Duration timeout);
   // Cancels the calls of `connection` if `function` has not ended at deadline_.
   void RunAndWait(Loop* loop, Connection* connection,
@@ -97,13 +113,16 @@ class Service {
   Mutex mutex_;  // only for waiting
   CondVar progressed_;
   bool briefly_ = false;
-  Time deadline_ = {};  // of Drain and Stop
+  Time deadline_ = {};  // of RunAndWait
+  // As in the data directory. Bound to loop_ from Start on.
+  std::optional<Destination> destination_;
+  std::atomic<bool> checked_ = false;  // OnChecked has been called
 
   std::unique_ptr<Loop> loop_ = NewThreadedLoop("archive");
   std::unique_ptr<Loop> worker_ =
       NewThreadedLoop("archive-base", ThreadPriority::kLow);
   std::unique_ptr<Loop> barrier_loop_ = NewThreadedLoop("archive-clock");
-  Backlog backlog_{options_.max_backlog_bytes, loop_.get()};
+  FencedBacklog backlog_{options_.max_backlog_bytes, loop_.get()};
   Connection segments_;
   Connection bases_;
   std::unique_ptr<Source> source_;

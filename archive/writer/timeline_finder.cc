@@ -169,13 +169,25 @@ std::set<TimelineId> TimelineFinder::SameCluster(const Timeline& own) const {
   return ids;
 }
 
+std::string TimelineFinder::Describe(const Timeline& timeline) const {
+  return archive_->UrlOf(TimelineFolder(timeline.id)) + " (" + timeline.reason +
+         ", " + TimeText(timeline.created) + ")";
+}
+
+std::string TimelineFinder::ForcingOf(const Timeline& own) const {
+  const std::set<TimelineId> same = SameCluster(own);
+  for (const auto& [id, other] : records_) {
+    if (other.forced && same.contains(other.parent.timeline))
+      return Describe(other);
+  }
+  return "";
+}
+
 StatusOr<std::string> TimelineFinder::ReplacementOf(const Timeline& own) const {
   const std::set<TimelineId> same = SameCluster(own);
   for (const auto& [id, other] : records_) {
-    if (!other.restored() && !other.forced) continue;
-    if (!same.contains(other.parent.timeline)) continue;
-    return archive_->UrlOf(TimelineFolder(id)) + " (" + other.reason + ", " +
-           TimeText(other.created) + ")";
+    if (other.restored() && same.contains(other.parent.timeline))
+      return Describe(other);
   }
   ASSIGN_OR_RETURN(const auto promoted, archive_->ListPromotions());
   for (const TimelineId id : promoted) {

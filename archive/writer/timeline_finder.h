@@ -56,8 +56,10 @@ class TimelineFinder {
   // The last point of `last` that is known to be the store's own history.
   StatusOr<Origin> ForkFrom(const Last& last) const;
   // What has replaced the cluster that writes `own`, for people; empty:
-  // nothing.
+  // nothing. That is a restore or a promotion.
   StatusOr<std::string> ReplacementOf(const Timeline& own) const;
+  // Likewise, the timeline of a member that was forced out of that cluster.
+  std::string ForcingOf(const Timeline& own) const;
   // The cluster's newest timeline that continues `id`, or else `id`. Any
   // continues the id 0.
   TimelineId NewestAfter(TimelineId id) const;
@@ -83,6 +85,7 @@ class TimelineFinder {
   std::vector<const Timeline*> NewestFirst() const;
   LogIndex Floor() const;
   void RemoveWithdrawn();
+  std::string Describe(const Timeline& timeline) const;
   // `own` and its ancestors, back to the last restore, promotion or forcing.
   std::set<TimelineId> SameCluster(const Timeline& own) const;
 

@@ -102,9 +102,12 @@ TEST_F(BackupTest, ASnapshotDoesNotTakeTheFileOfAnotherProcess) {
 }
 
 TEST_F(BackupTest, WithoutALoggerAFailingArchiveIsPrinted) {
+  const DbOptions options = {.archive = {.url = "file:///missing"}};
+  ASSERT_EQ(env_.MakeDirs("/missing"), Status::Ok());
+  ASSERT_EQ(Open("/d", options)->Close(), Status::Ok());
+  ASSERT_EQ(env_.Rename("/missing", "/away"), Status::Ok());
   testing::internal::CaptureStderr();
-  EXPECT_TRUE(
-      Open("/d", {.archive = {.url = "file:///missing"}})->Put("k", "v").ok());
+  EXPECT_TRUE(Open("/d", options)->Put("k", "v").ok());
   FlushStderrLog();
   const std::string printed = testing::internal::GetCapturedStderr();
   EXPECT_TRUE(printed.starts_with("strata: ")) << printed;

@@ -23,6 +23,9 @@ Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
   ASSIGN_OR_RETURN(threads_->archive,
                    archive::Service::New(options().archive, node, env,
                                          OrStderr(options().logger)));
+  if (threads_->archive != nullptr) {
+    RETURN_IF_ERROR(threads_->archive->CheckDestination());
+  }
   if (options().backend == BackendKind::kLevelDb) {
     threads_->compaction = NewLazyLoop("strata-compact");
   }

@@ -13,6 +13,7 @@
 #include "server/load/txn_reads.h"
 #include "server/node/erasure.h"
 #include "server/node/node_impl.h"
+#include "server/replication/standby/standby_requests.h"
 #include "server/state/convert.h"
 #include "server/state/entry_observer.h"
 
@@ -253,6 +254,7 @@ Status NodeImpl::Start(DataDir dir) {
 }
 
 void NodeImpl::ReadIndex(std::function<void(const Status&)> done) {
+  if (const Status open = CheckFence(); !open.ok()) return done(open);
   if (IsCutOff(*member_, proposals_)) {
     return done(member_->damage.HaltedError(Code::kUnavailable));
   }
@@ -269,6 +271,9 @@ void NodeImpl::ReadIndex(std::function<void(const Status&)> done) {
 void NodeImpl::Submit(etcdserverpb::InternalRaftRequest* request,
                       std::optional<bool> sync,
                       std::function<void(StatusOr<ApplyResult>)> reply) {
+  if (Status open = CheckFence(); !open.ok() && !IsQuery(*request)) {
+    return reply(std::move(open));
+  }
   // A standby refuses all writes, with a better error.
   if (const PrefixGate* const gate = tenants_.gate();
       gate != nullptr && member_->world.source == nullptr) {

@@ -31,6 +31,7 @@
 #include "server/space/disk_space.h"
 #include "server/state/alarms.h"
 #include "server/state/compaction_waiters.h"
+#include "server/state/fence.h"
 #include "server/state/lessor.h"
 #include "server/tenants/tenants.h"
 
@@ -79,7 +80,8 @@ class NodeImpl final : public Node {
   }
   std::optional<StatusOr<PlainWrite::Result>> WriteNow(
       const PlainWrite& write, std::optional<bool> sync) override {
-    if (tenants_.gate() != nullptr || expirer()->IsBehind()) {
+    if (tenants_.gate() != nullptr || expirer()->IsBehind() ||
+        !CheckFence().ok()) {
       return std::nullopt;
     }
     return machine_.WriteNow(write, sync);
@@ -99,6 +101,7 @@ class NodeImpl final : public Node {
   }
   void RenewLease(LeaseId id,
                   std::function<void(StatusOr<int64_t>)> reply) override {
+    if (Status open = CheckFence(); !open.ok()) return reply(std::move(open));
     lease_requests_.RenewLease(id, std::move(reply));
   }
   StatusOr<Duration> LeaseTimeLeft(LeaseId id) const override {
@@ -186,6 +189,9 @@ class NodeImpl final : public Node {
   Status Stop() override;
 
  private:
+  Status CheckFence() const {
+    return fence_ == nullptr ? Status::Ok() : fence_->refusal();
+  }
   // ProposeDeferred, with Proposal::sync.
   void Submit(etcdserverpb::InternalRaftRequest* request,
               std::optional<bool> sync,
@@ -198,6 +204,8 @@ class NodeImpl final : public Node {
   // In construction order. The replicators are destroyed first, because they
   // call the other parts.
   const std::unique_ptr<MemberContext> member_;
+  const Fence* const fence_ =  // null: none
+      dynamic_cast<const Fence*>(member_->world.observer);
   const std::unique_ptr<Auth> auth_;
   CallerLedger callers_{member_->world.loop};
   Alarms alarms_;

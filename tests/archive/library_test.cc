@@ -239,8 +239,34 @@ TEST_F(LibraryTest, NoErasureOrShrinkWaitsForAnUnreachableArchive) {
   }
 }
 
-TEST_F(LibraryTest, AMissingDestinationFailsOnlyTheWait) {
-  options_.archive.url = "file:///missing";
+TEST_F(LibraryTest, ADestinationThatHasNeverExistedFailsTheOpen) {
+  DbOptions mistyped = options_;
+  mistyped.archive.url = "file:///archives";
+  for (int run = 0; run < 2; ++run) {  // a new store, and one with an archive
+    EXPECT_THAT(Db::Open("data", mistyped).ToString(),
+                HasSubstr("/archives does not exist"));
+    CHECK_OK(Open()->WaitArchived(Revision(), kPatience));
+  }
+}
+
+TEST_F(LibraryTest, AReplacedStoreRefusesWrites) {
+  MemoryBucket* const bucket = UseBucket();
+  CHECK_OK(Open()->Put("a", "1"));
+  const auto store = bucket->NewStore();
+  const Archive archive(store.get(), Keys());
+  const TimelineId timeline = archive.ListTimelines()->front();
+  CHECK_OK(archive.PutPromotion(timeline));
+  auto db = Open();
+  EXPECT_THAT(db->Put("a", "2").ToString(), HasSubstr("has been replaced"));
+  EXPECT_EQ(db->Get("a").status(), Status::Ok());
+  CHECK_OK(db->Close());
+  CHECK_OK(store->Delete(PromotionName(timeline)));
+  EXPECT_EQ(Open()->Put("a", "2").status(), Status::Ok());
+}
+
+TEST_F(LibraryTest, ADestinationThatHasGoneAwayFailsOnlyTheWait) {
+  CHECK_OK(Open()->WaitArchived(Revision(), kPatience));
+  CHECK_OK(env_.Rename("/archive", "/away"));
   const auto db = Open();
   CHECK_OK(db->Put("a", "1"));
   while (db->GetArchiveStatus()->error.ok()) std::this_thread::sleep_for(1ms);

@@ -251,7 +251,10 @@ TEST_F(SharedLogTest, AnInstanceWithLostWritesDoesNotJoinTheNewHistory) {
   const MemoryLog::Content backup = log_->content();
   for (int i = 0; i < 10; ++i) Put(stale, "lost");
   CHECK_OK(stale->Close());
+  CHECK_OK(env_.MakeDirs("/later"));
+  // Only the open finds the directory.
   stale = Open("stale", "file:///later");
+  CHECK_OK(env_.Rename("/later", "/away"));
   const Revision lost = Put(stale, "lost");
   log_->Restore(backup);
   Await([&] { return !stale->Get("a").ok(); });

@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "tests/bindings/c_check.h"
@@ -404,6 +405,13 @@ static void failing_archive(strata_db* db) {
   int reports = 0;
   FAILS(STRATA_FAILED_PRECONDITION, strata_get_archive_status(db, &status));
   snprintf(url, sizeof url, "archive_url=file://%s", test_path("missing"));
+  FAILS(STRATA_FAILED_PRECONDITION,
+        strata_open(test_path("other"), options, &db));
+  // An archive that has worked once may be away.
+  EXPECT(mkdir(test_path("missing"), 0700) == 0);
+  OK(strata_open(test_path("other"), options, &db));
+  strata_free(db);
+  EXPECT(rename(strchr(url, '/') + 2, test_path("away")) == 0);
   INVALID(strata_set_logger(4, count_reports, &reports));
   OK(strata_set_logger(STRATA_LOG_WARNING, count_reports, &reports));
   OK(strata_open(test_path("other"), options, &db));

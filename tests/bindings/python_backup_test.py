@@ -108,9 +108,14 @@ class RestoreTest(stores.Case):
 class ReportTest(stores.Case):
 
     def test_a_failing_archive_is_logged_unasked(self) -> None:
+        url = f"file://{self.folder}/missing"
         for start in strata.open, strata.member:
-            with (self.assertLogs("strata", logging.WARNING) as log,
-                  start(self.folder / "db", archive_url=f"file://{self.folder}/missing") as db):
+            self.assertRaisesRegex(strata.Error, "/missing does not exist", start, self.folder / "db", archive_url=url)
+        (self.folder / "missing").mkdir()
+        strata.open(self.folder / "db", archive_url=url).close()
+        (self.folder / "missing").rename(self.folder / "away")
+        for start in strata.open, strata.member:
+            with self.assertLogs("strata", logging.WARNING) as log, start(self.folder / "db", archive_url=url) as db:
                 db.put(b"k", b"v")
                 self.wait_until(lambda: any("/missing" in line for line in log.output))
                 self.wait_until(lambda: db.archive_status().error)

@@ -43,8 +43,12 @@ class ProcessTest(stores.Case):
             import io, strata, time
 
             def await_report(name):
+                url = f"file://{os.getcwd()}/missing-{name}"
+                os.mkdir(f"missing-{name}")
+                strata.open(name, archive_url=url).close()
+                os.rename(f"missing-{name}", f"away-{name}")
                 sys.stderr = io.StringIO()
-                db = strata.open(name, archive_url=f"file://{os.getcwd()}/missing-{name}")
+                db = strata.open(name, archive_url=url)
                 while f"missing-{name}" not in sys.stderr.getvalue():
                     time.sleep(0.01)
                 return db

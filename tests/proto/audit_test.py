@@ -171,6 +171,9 @@ class AuditTest(unittest.TestCase):
         if target is self.primary:
             return error, target.take_records()
         target.member.stop()  # a promotion closes its port
+        for record in pathlib.Path(self.archive.removeprefix("file://")).glob("promoted-*"):
+            record.unlink()  # or the primary refuses the remaining calls
+        cluster.wait("the primary", lambda: self.primary.member.page("/readyz")[0] == 200, PATIENCE_S)
         return error, [json.loads(line) for line in target.path.read_text().splitlines()]
 
     def test_every_refusal_is_recorded(self) -> None:
