@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <future>
-#include <iterator>
 #include <utility>
 
 #include "base/env.h"
@@ -189,8 +188,10 @@ Status PeerPort::CheckHashes(server::Node* node) {
   return rpc::peer::CheckInitialHashes(node, transport_->client(), logger_);
 }
 
-Status PeerPort::Serve(const std::vector<ListenUrl>& urls, server::Node* node,
-                       Loop* worker, std::vector<rpc::HttpRoute> routes) {
+Status PeerPort::Serve(
+    const std::vector<ListenUrl>& urls, server::Node* node, Loop* worker,
+    std::vector<rpc::HttpRoute> routes,
+    const std::function<void(const rpc::HttpRequest&)>& on_stream) {
   std::vector<std::string> advertised = initial_urls_;
   const snapshot::Membership membership = node->membership();
   if (const auto self = membership.members.find(node->member_id());
@@ -201,7 +202,17 @@ Status PeerPort::Serve(const std::vector<ListenUrl>& urls, server::Node* node,
                         .cluster = node->cluster_id(),
                         .version = node->level().ServerVersion(),
                         .peer_urls = std::move(advertised)});
-  std::ranges::move(transport_->Routes(), std::back_inserter(routes));
+  for (rpc::HttpRoute& route : transport_->Routes()) {
+    if (route.path == kStreams) {
+      route.open = [on_stream, serve = std::move(route.open)](
+                       rpc::HttpRequest request,
+                       std::shared_ptr<rpc::HttpSink> sink) {
+        on_stream(request);
+        return serve(std::move(request), std::move(sink));
+      };
+    }
+    routes.push_back(std::move(route));
+  }
   for (rpc::HttpRoute& route : rpc::peer::MemberRoutes(node, worker)) {
     routes.push_back(std::move(route));
   }

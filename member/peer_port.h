@@ -23,6 +23,9 @@ namespace strata::member {
 // and is shut down after the node has stopped.
 class PeerPort {
  public:
+  // The route at which peers request their raft streams.
+  static constexpr char kStreams[] = "/raft/stream/";
+
   // Checks that the peer URLs can be bound, then releases them. Until the node
   // can respond, a refused connection tells peers more than a long wait.
   static Status CheckFree(const ServerOptions& options);
@@ -45,9 +48,11 @@ class PeerPort {
   // Compares the node's hash with its peers'. Optional; call before Serve.
   Status CheckHashes(server::Node* node);
   // Sets the transport's identity and listens. Slow requests run on `worker`.
-  // `routes` are served in addition to raft's and the members'.
+  // `routes` are served in addition to raft's and the members'. `on_stream`
+  // sees each request for a stream first, on any thread.
   Status Serve(const std::vector<ListenUrl>& urls, server::Node* node,
-               Loop* worker, std::vector<rpc::HttpRoute> routes);
+               Loop* worker, std::vector<rpc::HttpRoute> routes,
+               const std::function<void(const rpc::HttpRequest&)>& on_stream);
   // Serves only `routes`, until Shutdown.
   Status Listen(const std::vector<ListenUrl>& urls,
                 std::vector<rpc::HttpRoute> routes);

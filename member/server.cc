@@ -29,6 +29,7 @@
 #include "member/readiness.h"
 #include "member/rejoin.h"
 #include "member/rejoin_driver.h"
+#include "member/sole_founder.h"
 #include "rpc/callers/audit_log.h"
 #include "rpc/members/rejoin_routes.h"
 #include "rpc/monitor/certificate_monitor.h"
@@ -271,6 +272,9 @@ Status RunningServer::Open() {
   if (archive_ != nullptr && NeedsWorkingArchive(options_, node)) {
     RETURN_IF_ERROR(archive_->CheckDestination());
   }
+  if (peers_ != nullptr) {
+    RETURN_IF_ERROR(ListenForOldPeers(options_, node, peers_.get()));
+  }
   RETURN_IF_ERROR(OpenDirectory(node, &listeners));
   RETURN_IF_ERROR(NoteOrders(options_, node));
   if (hooks_.on_open != nullptr) {
@@ -490,8 +494,9 @@ Status RunningServer::ServePeers() {
                  [this, node = node_.get()] {
                    WarnIfMoved(options_.node, *node, logger_);
                  });
-  return peers_->Serve(options_.peer_urls, node_.get(), hasher_.get(),
-                       std::move(routes));
+  return peers_->Serve(
+      options_.peer_urls, node_.get(), hasher_.get(), std::move(routes),
+      WatchForOldPeers(&options_, node_.get(), &loop_, hooks_.on_fatal));
 }
 
 Status RunningServer::ServeClients(rpc::Listeners listeners) {

@@ -1,0 +1,34 @@
+#ifndef STRATA_MEMBER_SOLE_FOUNDER_H_
+#define STRATA_MEMBER_SOLE_FOUNDER_H_
+
+#include <functional>
+
+#include "base/loop.h"
+#include "base/status.h"
+#include "member/options.h"
+#include "member/peer_port.h"
+#include "rpc/http/handler.h"
+#include "server/node/node.h"
+
+// A member that finds an empty directory, and lists no peers, founds a cluster
+// of one. If it has in fact lost its disk, that is a second cluster. Its only
+// evidence is that its old peers keep dialing it for their raft streams, which
+// nobody does to a member that has never had peers.
+namespace strata::member {
+
+// Listens at the peer URLs for as long as a peer takes to dial again, and fails
+// if one does. Returns at once unless `node` is about to found a cluster of
+// one, or WatchForOldPeers has stopped its last run. Creates nothing.
+Status ListenForOldPeers(const ServerOptions& options,
+                         const server::NodeOptions& node, PeerPort* port);
+
+// Returns an observer of the requests for streams, which calls `on_fatal` if
+// such a peer gets through only later. It is thread-safe. The pointers must
+// outlive it, and `node` must be open.
+std::function<void(const rpc::HttpRequest&)> WatchForOldPeers(
+    const ServerOptions* options, server::Node* node, const Loop* clock,
+    std::function<void(const Status&)> on_fatal);
+
+}  // namespace strata::member
+
+#endif  // STRATA_MEMBER_SOLE_FOUNDER_H_
