@@ -30,6 +30,7 @@
 #include "member/rejoin.h"
 #include "member/rejoin_driver.h"
 #include "member/sole_founder.h"
+#include "member/start_checks.h"
 #include "rpc/callers/audit_log.h"
 #include "rpc/members/rejoin_routes.h"
 #include "rpc/monitor/certificate_monitor.h"
@@ -100,23 +101,6 @@ void ShrinkAtStart(const ServerOptions& options, server::Node* node,
     if (progress.ok()) return;
     logger->Warn("failed to defragment", {{"error", progress.status()}});
   });
-}
-
-// --initial-cluster has no effect on an existing directory, so members that
-// were restored one by one would silently be separate clusters.
-void WarnIfRestoredAlone(const ServerOptions& options, const server::Node& node,
-                         Logger* logger) {
-  const auto listed = server::ParseInitialCluster(
-      options.node.initial_cluster, options.node.initial_cluster_token);
-  if (!listed.ok() || listed->size() < 2) return;
-  if (node.membership().members.size() != 1 || AwaitsPeers(options)) return;
-  const auto origin = archive::ReadOrigin(options.env, options.node.data_dir);
-  if (!origin.ok() || !origin->has_value()) return;
-  logger->Warn(
-      "this directory was restored as a cluster of one member, and will not "
-      "join the others in --initial-cluster; for one cluster, restore every "
-      "member again with that --initial-cluster",
-      {{"initial-cluster", options.node.initial_cluster}});
 }
 
 // Only without a leader, because the flag may be outdated in a healthy cluster.
@@ -276,6 +260,8 @@ Status RunningServer::Open() {
     RETURN_IF_ERROR(ListenForOldPeers(options_, node, peers_.get()));
   }
   RETURN_IF_ERROR(OpenDirectory(node, &listeners));
+  // On a full disk, the next start needs the flag again.
+  NoteArchiveGivenUp(options_).IgnoreError();
   RETURN_IF_ERROR(NoteOrders(options_, node));
   if (hooks_.on_open != nullptr) {
     announced_ = true;
@@ -287,7 +273,6 @@ Status RunningServer::Open() {
          .transport = peers_ == nullptr ? nullptr : peers_->transport(),
          .archive = archive_.get()}));
   }
-  WarnIfRestoredAlone(options_, *node_, logger_);
   ShrinkAtStart(options_, node_.get(), logger_);
   copier_ = NewThreadedLoop("copier", ThreadPriority::kLow);
   claims_ = NewThreadedLoop("claims");
@@ -309,6 +294,8 @@ StatusOr<server::NodeOptions> RunningServer::Prepare(
   server::NodeOptions node = options_.node;
   RETURN_IF_ERROR(
       server::FinishInstall(options_.env, node.data_dir, node.wal_dir));
+  // Again, because the directory may have just received a restore.
+  RETURN_IF_ERROR(CheckDirectoryFits(options_));
   ASSIGN_OR_RETURN(const NewOrders orders, FindNewOrders(options_, logger_));
   node.force_new_cluster = orders.force;
   if (options_.serve_peers) {
@@ -647,6 +634,7 @@ StatusOr<std::unique_ptr<Server>> StartNode(const ServerOptions& options,
 
 Status CheckArchive(const ServerOptions& options, Logger* logger) {
   RETURN_IF_ERROR(CheckRecoveryOptions(options));
+  RETURN_IF_ERROR(CheckDirectoryFits(options));
   RETURN_IF_ERROR(rpc::AuditLog::CheckOptions(options.audit));
   return NewArchiveService(options, options.node, logger).status();
 }

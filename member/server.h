@@ -71,7 +71,7 @@ struct ServerHooks {
 };
 
 // Returns the error, if any, with which Start would refuse the options for the
-// archive, a restore, a recovery or the audit log.
+// archive, a restore, a recovery or the audit log, or for this data directory.
 Status CheckArchive(const ServerOptions& options, Logger* logger);
 
 // One running member: its node, threads, peer port and client ports. Both

@@ -127,8 +127,8 @@ class TimelinesTest(unittest.TestCase):
                    f"--initial-advertise-peer-urls={server.ADVERTISED_PEER}")
         self.assertIn("a cluster of one member", done.stdout)
         self.assertIn("if this is a rehearsal", done.stdout)
-        with self.single("alone", f"--initial-cluster=default={server.ADVERTISED_PEER},b=http://127.0.0.1:1") as member:
-            self.assertIn("restored as a cluster of one member", member.log())
+        listed = self.single("alone", f"--initial-cluster=default={server.ADVERTISED_PEER},b=http://127.0.0.1:1")
+        self.assertRaisesRegex(server.ServerError, "restored as a cluster of one member", listed.__enter__)
 
     def test_a_wrong_url_is_an_error_that_suggests_the_right_one(self):
         with self.single() as member:

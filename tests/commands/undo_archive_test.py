@@ -154,7 +154,7 @@ class FromArchive(UndoCase):
         target = self.store.put("/app/a", "new")
         self.lose_history()
         self.store.member.stop()
-        self.serve(f"--data-dir={self.store.member.data_dir}").delete("/app/a")
+        self.serve(f"--data-dir={self.store.member.data_dir}", "--archive-bootstrap=ignore").delete("/app/a")
         self.fails(f"between revision {target + 1} .* and the cluster's revision {target + 2}", "--prefix=/app/",
                    "--archive", self.url, "--to-time=now", "--yes")
         for segment in self.folder.glob("**/log/**/*"):

@@ -179,6 +179,10 @@ class ChartTest(unittest.TestCase):
         pod = self.render({**NO_TLS, **values})["StatefulSet/strata"]["spec"]["template"]["spec"]
         return pod["containers"][0]["args"]
 
+    def test_a_backup_can_be_ended(self) -> None:
+        self.assertIn("--archive-bootstrap=ignore", self.member_flags({"archive": {"bootstrap": "ignore"}}))
+        self.assertFalse([flag for flag in self.member_flags({}) if flag.startswith("--archive")])
+
     def test_sources_become_flags(self) -> None:
         restore = {"url": "file:///a", "extraArgs": ["--to-time=1h ago", "--keep-revision", "--write-out=json"]}
         for values, flags in (

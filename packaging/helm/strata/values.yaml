@@ -78,7 +78,7 @@ archive:
   # What pods do if all volumes are empty, and the archive has data.
   #   refuse   wait, and log how to restore
   #   restore  restore its latest state
-  #   ignore   start as if it were empty
+  #   ignore   start as if it were empty; without a url, end the backup of pods that have had one
   bootstrap: refuse
   # An existing ReadWriteMany claim, which is mounted at PATH.
   volumeClaim: ""

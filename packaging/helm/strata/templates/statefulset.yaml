@@ -94,9 +94,9 @@ spec:
             {{- /* The kubelet expands $(NAME), and turns $$ into $. */}}
             {{- with $archive.url }}
             - {{ print "--archive-url=" . | replace "$" "$$" | toJson }}
-            {{- if ne $archive.bootstrap "refuse" }}
-            - --archive-bootstrap={{ $archive.bootstrap }}
             {{- end }}
+            {{- if or (eq $archive.bootstrap "ignore") (and $archive.url (ne $archive.bootstrap "refuse")) }}
+            - --archive-bootstrap={{ $archive.bootstrap }}
             {{- end }}
             {{- range concat $postgres.args $access.args $start.args .Values.extraArgs }}
             - {{ replace "$" "$$" . | toJson }}

@@ -1,0 +1,19 @@
+#ifndef STRATA_MEMBER_START_CHECKS_H_
+#define STRATA_MEMBER_START_CHECKS_H_
+
+#include "base/status.h"
+#include "member/options.h"
+
+namespace strata::member {
+
+// Fails if the options contradict what is in the data directory, so that a
+// start would make a second copy of a cluster, or end its backup. Reads only
+// local files, and changes nothing.
+Status CheckDirectoryFits(const ServerOptions& options);
+
+// Records that the member has no archive any more, if the options say so.
+Status NoteArchiveGivenUp(const ServerOptions& options);
+
+}  // namespace strata::member
+
+#endif  // STRATA_MEMBER_START_CHECKS_H_
