@@ -111,7 +111,8 @@ struct MemberOptions {
   std::string recovery_id = {};
   // Members do not create an empty cluster if db.archive has data. With the
   // first option they restore it, for which several members need auto_rejoin;
-  // with the second they start empty anyway.
+  // with the second they start empty anyway, also if it cannot be read. The
+  // second also lets a member that has had an archive start without one.
   bool restore_from_archive = false;
   bool ignore_archived_data = false;
   // With recover_from: gives up the later writes of other members.
@@ -163,8 +164,9 @@ class Member : public Db {
   //
   // To turn a directory of Db::Open into a cluster, start it with only itself
   // in `peers`, and add the others. From then on, start it with all members in
-  // `peers` and with `join`, or it creates a second cluster if it loses its
-  // directory. Db::Open opens it again once the others have all been removed.
+  // `peers` and with `join`, or the loss of its directory creates a second
+  // cluster that runs until another member reaches it. Db::Open opens it again
+  // once the others have all been removed.
   static StatusOr<std::unique_ptr<Member>> Start(const std::string& directory,
                                                  MemberOptions options = {});
 

@@ -8,9 +8,9 @@ void AddArchiveFlags(ArchiveOptions* archive, line::Flags* flags) {
   flags->Group("Continuous backup (Strata only)");
   flags->Add("archive-url", &archive->url,
              "Archive every change to file:///directory or s3://bucket/prefix. "
-             "Create the directory or bucket first; while it is missing, the "
-             "server starts anyway and retries, unless --auto-rejoin would "
-             "found a cluster.");
+             "Create the directory or bucket first. Once the member has "
+             "reached it, it also starts on its data while the archive is "
+             "away.");
   flags->Add("archive-interval", &archive->interval,
              "Interval between uploads of new changes, from 10ms to 1h.");
   flags->Add("archive-base-interval", &archive->base_interval,

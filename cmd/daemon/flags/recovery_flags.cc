@@ -68,7 +68,9 @@ void AddRecoveryFlags(member::ServerOptions* options, line::Flags* flags) {
   flags->AddCustom(
       "archive-bootstrap", "refuse",
       "What a new cluster does if --archive-url already has data: refuse to "
-      "start, restore its latest state, or ignore it.",
+      "start, restore its latest state, or ignore it. With ignore, a member "
+      "also starts if the archive cannot be read, or ends its backup if "
+      "--archive-url is not set.",
       line::Store(&options->archive_bootstrap, ParseArchiveBootstrap));
   member::RestoreSource* const source = &options->restore;
   flags->Add("restore-snapshot", &source->snapshot,
