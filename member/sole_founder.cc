@@ -24,10 +24,9 @@ constexpr Duration kRedialTime = std::chrono::milliseconds(750);
 // After this time, only a call for the member's own ID stops it, so that a
 // mistyped `member add` in another cluster cannot.
 constexpr Duration kFounderProbation = std::chrono::minutes(1);
-constexpr char kDisputed[] = "disputed";
 
 std::string DisputePath(const server::NodeOptions& node) {
-  return server::layout::InMember(node.data_dir, kDisputed);
+  return server::layout::InMember(node.data_dir, server::layout::kDisputed);
 }
 
 std::string HeaderOrEmpty(const rpc::HttpRequest& request, const char* name) {

@@ -36,6 +36,8 @@ inline constexpr char kSetAside[] = "set-aside";  // server/rejoin/old_files.h
 inline constexpr char kRestored[] = "restored";   // server/directory/staging.h
 inline constexpr char kArchiveOrigin[] = "archive-origin";  // archive/format/
 inline constexpr char kArchiveBookmark[] = "archive-bookmark";  // its writer
+inline constexpr char kArchiveUrl[] = "archive-url";            // likewise
+inline constexpr char kDisputed[] = "disputed";  // member/sole_founder.h
 
 // Work in progress (server/directory/staging.h): a folder in either of the
 // above, or a suffix of the path that it will become.

@@ -9,10 +9,9 @@ namespace strata::archive {
 namespace {
 
 constexpr uint64_t kMaxDestinationBytes = 64 << 10;
-constexpr char kArchiveUrl[] = "archive-url";
 
 std::string DestinationPath(const std::string& data_dir) {
-  return server::layout::InMember(data_dir, kArchiveUrl);
+  return server::layout::InMember(data_dir, server::layout::kArchiveUrl);
 }
 
 }  // namespace

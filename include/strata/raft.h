@@ -63,8 +63,9 @@ struct RaftGroupOptions {
   // The "host:port" of each member by its name, including this one. The members
   // that found a group must all have the same map, and each must have reached
   // all others once before the group can work. At later starts the directory
-  // knows the members. Keep them here all the same, because a member that is
-  // alone in this map and finds an empty directory founds a new group.
+  // knows the members. But a member that is alone in this map and finds an
+  // empty directory founds a new group. So without `join`, Start refuses such a
+  // map once the group has other voters.
   std::map<std::string, std::string> peers = {};
   // If true, a member with a new directory joins the group that runs at
   // `peers`, instead of founding a group. Call AddMember in that group to admit
