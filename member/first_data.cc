@@ -27,18 +27,6 @@ constexpr Duration kFirstDataPoll = std::chrono::milliseconds(20);
 constexpr Duration kArchivePatience = std::chrono::seconds(5);
 constexpr uint64_t kSnapshotRevisionBump = 1'000'000'000;
 
-// Reads only names, so it needs no key.
-StatusOr<bool> HasData(const archive::Archive& archive) {
-  ASSIGN_OR_RETURN(const auto timelines, archive.ListTimelines());
-  for (const archive::TimelineId id : timelines) {
-    ASSIGN_OR_RETURN(const auto bases, archive.ListBases(id));
-    if (!bases.empty()) return true;
-    ASSIGN_OR_RETURN(const auto segment, archive.LastSegment(id));
-    if (segment.has_value()) return true;
-  }
-  return false;
-}
-
 archive::Target TargetOf(const RestoreSource& source, int64_t now) {
   archive::Target target{.time = source.to_time,
                          .timeline = Lower(source.timeline)};
@@ -229,7 +217,7 @@ StatusOr<StartPlan> FirstData::Plan() {
 
 StatusOr<server::StartFacts::Archive> FirstData::InspectArchive() const {
   using Found = server::StartFacts::Archive;
-  const StatusOr<bool> has_data = HasData(own_->archive);
+  const StatusOr<bool> has_data = own_->archive.HasData();
   if (has_data.status().code() == Code::kCanceled) {
     return Found{
         .error = UnavailableError(options_.archive.url + " does not respond")};

@@ -309,6 +309,17 @@ StatusOr<std::optional<SegmentName>> Archive::LastSegment(
 }
 
 // One request per timeline: each skips the rest of the previous one's folder.
+StatusOr<bool> Archive::HasData() const {
+  ASSIGN_OR_RETURN(const auto timelines, ListTimelines());
+  for (const TimelineId id : timelines) {
+    ASSIGN_OR_RETURN(const auto bases, ListBases(id));
+    if (!bases.empty()) return true;
+    ASSIGN_OR_RETURN(const auto segment, LastSegment(id));
+    if (segment.has_value()) return true;
+  }
+  return false;
+}
+
 StatusOr<std::vector<TimelineId>> Archive::ListTimelines() const {
   std::vector<TimelineId> ids;
   for (std::string after = "timeline"; ids.size() < kMaxListed;) {

@@ -82,6 +82,7 @@ class Archive {
 
   // Lists fetch no object, and skip names that are not of their kind.
   StatusOr<std::vector<TimelineId>> ListTimelines() const;
+  StatusOr<bool> HasData() const;  // a base or a segment; needs no key
   StatusOr<std::vector<BaseName>> ListBases(TimelineId id) const;
   StatusOr<std::vector<GapName>> ListGaps(TimelineId id) const;
   StatusOr<std::vector<JumpName>> ListJumps(TimelineId id) const;

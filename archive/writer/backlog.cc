@@ -112,6 +112,18 @@ void Backlog::OnBatchEnd() {
   ClearBuffer(&staged_.bytes);
 }
 
+Status Backlog::Refusal() const {
+  if (!refuses_) return Status::Ok();
+  const MutexLock lock(&mutex_);
+  return refusal_;
+}
+
+void Backlog::SetRefusal(Status refusal) {
+  const MutexLock lock(&mutex_);
+  refuses_ = !refusal.ok();
+  refusal_ = std::move(refusal);
+}
+
 void Backlog::OnBlockedShrink() {
   MutexLock lock(&mutex_);
   const std::function<void()> forward = on_blocked_shrink_;

@@ -1,6 +1,7 @@
 #ifndef STRATA_ARCHIVE_WRITER_BACKLOG_H_
 #define STRATA_ARCHIVE_WRITER_BACKLOG_H_
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -42,7 +43,7 @@ using EntryVisitor = std::function<bool(const LocalEntry&)>;
 // either can prove that a timeline is this store's own.
 //
 // Thread-safe, apart from EntryObserver's calls, which come one at a time.
-class Backlog : public server::EntryObserver {
+class Backlog final : public server::EntryObserver {
  public:
   // A state that the node has reached.
   struct Point {
@@ -60,6 +61,8 @@ class Backlog : public server::EntryObserver {
                  std::string_view data) override;
   void OnBatchEnd() override;
   void OnBlockedShrink() override;
+  Status Refusal() const override;
+  void SetRefusal(Status refusal);
   // Sets the function that OnBlockedShrink calls when a reader keeps the
   // database file from shrinking. It must stay valid until the node has
   // stopped.
@@ -120,7 +123,9 @@ class Backlog : public server::EntryObserver {
   CommitTime staged_commit_;
   bool in_batch_ = false;
 
+  std::atomic<bool> refuses_ = false;  // saves each request the lock
   mutable Mutex mutex_;
+  Status refusal_ GUARDED_BY(mutex_);
   // Shared with the Reads in progress.
   std::deque<std::shared_ptr<const Chunk>> sealed_ GUARDED_BY(mutex_);
   uint64_t sealed_bytes_ GUARDED_BY(mutex_) = 0;

@@ -19,7 +19,7 @@
 namespace strata::archive {
 namespace {
 
-// How long a silent archive may delay a start, in each of its two checks.
+// How long a silent archive may delay a start, in each of its checks.
 constexpr Duration kStartPatience = std::chrono::seconds(3);
 constexpr Duration kDrainTime = std::chrono::seconds(9);
 constexpr Duration kLastStepTime = std::chrono::seconds(1);
@@ -122,18 +122,38 @@ bool Service::HasTimeline() const {
   return bookmark.ok() && bookmark->timeline != TimelineId();
 }
 
+Status Service::Probe(const std::function<void(const Connection&)>& read) {
+  Connection probe;
+  RETURN_IF_ERROR(Connect(Keys(), &probe));
+  deadline_ = loop_->Now() + kStartPatience;
+  RunAndWait(worker_.get(), &probe, [&] { read(probe); });
+  return Status::Ok();
+}
+
+Status Service::CheckHasNoData() {
+  bool has_data = false;
+  RETURN_IF_ERROR(Probe([&](const Connection& probe) {
+    const StatusOr<bool> found = probe.archive->HasData();
+    has_data = found.ok() && *found;
+  }));
+  if (!has_data) return Status::Ok();
+  return FailedPreconditionError(
+      node_.data_dir + " holds no store, but the archive " +
+      segments_.store->UrlOf("") +
+      " has data. Check the path and the mount, restore the archive into that "
+      "directory, or give a new store an archive of its own");
+}
+
 Status Service::CheckDestination() {
   const std::optional<Destination> known =
       ReadDestination(env_, node_.data_dir);
   if (known ? known->url == segments_.store->UrlOf("") : HasTimeline()) {
     return Status::Ok();
   }
-  Connection probe;
-  RETURN_IF_ERROR(Connect(Keys(), &probe));
   Status listed;
-  deadline_ = loop_->Now() + kStartPatience;
-  RunAndWait(worker_.get(), &probe,
-             [&] { listed = probe.store->List("", "", 1).status(); });
+  RETURN_IF_ERROR(Probe([&](const Connection& probe) {
+    listed = probe.store->List("", "", 1).status();
+  }));
   if (listed.code() != Code::kFailedPrecondition &&
       listed.code() != Code::kPermissionDenied &&
       listed.code() != Code::kUnauthenticated) {

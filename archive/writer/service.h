@@ -20,7 +20,6 @@
 #include "base/mutex.h"
 #include "server/node/node.h"
 #include "server/options.h"
-#include "server/state/fence.h"
 #include "server/stats/archive_stats.h"
 #include "strata/archive_options.h"
 
@@ -56,6 +55,9 @@ class Service {
   // missing or refuses it. One that is merely unreachable passes. Blocks for a
   // few seconds at most.
   Status CheckDestination();
+  // For a store that is about to be created: fails if the archive has data. An
+  // archive that cannot be read passes. Blocks likewise.
+  Status CheckHasNoData();
   server::EntryObserver* observer() { return &backlog_; }
   // If the store has archived before, waits a few seconds at most to learn
   // whether it has been replaced. The node then refuses its clients.
@@ -90,14 +92,12 @@ class Service {
     std::optional<Archive> archive = std::nullopt;
   };
 
-  struct FencedBacklog final : Backlog, server::Fence {
-    using Backlog::Backlog;
-  };
-
   Service(ArchiveOptions options, server::NodeOptions node, Env* env,
           Logger* logger);
 
   Status Connect(const Keys& keys, Connection* connection) const;
+  // Runs `read` on a connection of its own, which is canceled if it is slow.
+  Status Probe(const std::function<void(const Connection&)>& read);
   bool HasTimeline() const;  // according to the bookmark
   void OnChecked(const Status& refusal);
   void AwaitProgress(Duration timeout);
@@ -122,7 +122,7 @@ class Service {
   std::unique_ptr<Loop> worker_ =
       NewThreadedLoop("archive-base", ThreadPriority::kLow);
   std::unique_ptr<Loop> barrier_loop_ = NewThreadedLoop("archive-clock");
-  FencedBacklog backlog_{options_.max_backlog_bytes, loop_.get()};
+  Backlog backlog_{options_.max_backlog_bytes, loop_.get()};
   Connection segments_;
   Connection bases_;
   std::unique_ptr<Source> source_;

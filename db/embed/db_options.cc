@@ -183,7 +183,8 @@ void KeepInMemory(server::NodeOptions* node) {
       std::min(node->shrink.free_bytes, kMemoryShrinkBytes);
 }
 
-// A database without a log counts: opening it reports the damage.
+}  // namespace
+
 StatusOr<bool> HasStore(Env* env, const server::DataPaths& paths) {
   const Status listed = env->List(paths.wal).status();
   if (!listed.ok() && listed.code() != Code::kNotFound) return listed;
@@ -191,8 +192,6 @@ StatusOr<bool> HasStore(Env* env, const server::DataPaths& paths) {
   ASSIGN_OR_RETURN(const auto backend, engine::FindBackend(env, paths.snap));
   return backend.has_value();
 }
-
-}  // namespace
 
 DbOptions WithEtcdLimits(DbOptions options) {
   if (options.max_request_bytes == DbOptions::kDefaultRequestBytes) {

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "server/directory/data_dir.h"
 #include "server/options.h"
 #include "strata/db.h"
 
@@ -21,6 +22,9 @@ StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
 // Keeps only as much of the log as the next open needs. For a node whose log no
 // other member catches up from.
 void KeepLogShort(server::NodeOptions* node);
+
+// A database without a log counts: opening it reports the damage.
+StatusOr<bool> HasStore(Env* env, const server::DataPaths& paths);
 
 // Enforces DbOptions::create_if_missing and error_if_exists. Changes nothing.
 Status CheckExistence(Env* env, const server::NodeOptions& node,

@@ -25,6 +25,11 @@ Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
                                          OrStderr(options().logger)));
   if (threads_->archive != nullptr) {
     RETURN_IF_ERROR(threads_->archive->CheckDestination());
+    // With a plug-in, an empty directory gets its data from the log.
+    ASSIGN_OR_RETURN(const bool exists, HasStore(env, server::DataPaths(node)));
+    if (!exists && options().replication == nullptr) {
+      RETURN_IF_ERROR(threads_->archive->CheckHasNoData());
+    }
   }
   if (options().backend == BackendKind::kLevelDb) {
     threads_->compaction = NewLazyLoop("strata-compact");

@@ -254,7 +254,7 @@ Status NodeImpl::Start(DataDir dir) {
 }
 
 void NodeImpl::ReadIndex(std::function<void(const Status&)> done) {
-  if (const Status open = CheckFence(); !open.ok()) return done(open);
+  if (const Status open = CheckNotReplaced(); !open.ok()) return done(open);
   if (IsCutOff(*member_, proposals_)) {
     return done(member_->damage.HaltedError(Code::kUnavailable));
   }
@@ -271,7 +271,7 @@ void NodeImpl::ReadIndex(std::function<void(const Status&)> done) {
 void NodeImpl::Submit(etcdserverpb::InternalRaftRequest* request,
                       std::optional<bool> sync,
                       std::function<void(StatusOr<ApplyResult>)> reply) {
-  if (Status open = CheckFence(); !open.ok() && !IsQuery(*request)) {
+  if (Status open = CheckNotReplaced(); !open.ok() && !IsQuery(*request)) {
     return reply(std::move(open));
   }
   // A standby refuses all writes, with a better error.

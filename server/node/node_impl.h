@@ -31,7 +31,7 @@
 #include "server/space/disk_space.h"
 #include "server/state/alarms.h"
 #include "server/state/compaction_waiters.h"
-#include "server/state/fence.h"
+#include "server/state/entry_observer.h"
 #include "server/state/lessor.h"
 #include "server/tenants/tenants.h"
 
@@ -81,7 +81,7 @@ class NodeImpl final : public Node {
   std::optional<StatusOr<PlainWrite::Result>> WriteNow(
       const PlainWrite& write, std::optional<bool> sync) override {
     if (tenants_.gate() != nullptr || expirer()->IsBehind() ||
-        !CheckFence().ok()) {
+        !CheckNotReplaced().ok()) {
       return std::nullopt;
     }
     return machine_.WriteNow(write, sync);
@@ -101,7 +101,8 @@ class NodeImpl final : public Node {
   }
   void RenewLease(LeaseId id,
                   std::function<void(StatusOr<int64_t>)> reply) override {
-    if (Status open = CheckFence(); !open.ok()) return reply(std::move(open));
+    if (Status open = CheckNotReplaced(); !open.ok())
+      return reply(std::move(open));
     lease_requests_.RenewLease(id, std::move(reply));
   }
   StatusOr<Duration> LeaseTimeLeft(LeaseId id) const override {
@@ -192,8 +193,9 @@ class NodeImpl final : public Node {
   Status Stop() override;
 
  private:
-  Status CheckFence() const {
-    return fence_ == nullptr ? Status::Ok() : fence_->refusal();
+  Status CheckNotReplaced() const {
+    const EntryObserver* const observer = member_->world.observer;
+    return observer == nullptr ? Status::Ok() : observer->Refusal();
   }
   // ProposeDeferred, with Proposal::sync.
   void Submit(etcdserverpb::InternalRaftRequest* request,
@@ -207,8 +209,6 @@ class NodeImpl final : public Node {
   // In construction order. The replicators are destroyed first, because they
   // call the other parts.
   const std::unique_ptr<MemberContext> member_;
-  const Fence* const fence_ =  // null: none
-      dynamic_cast<const Fence*>(member_->world.observer);
   const std::unique_ptr<Auth> auth_;
   CallerLedger callers_{member_->world.loop};
   Alarms alarms_;

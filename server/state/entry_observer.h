@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/status.h"
 #include "base/types.h"
 #include "raft/types.h"
 
@@ -62,9 +63,14 @@ class EntryObserver {
                          std::string_view data) = 0;
   // No further entry is ready to be applied.
   virtual void OnBatchEnd() = 0;
-  // See Node::ReportBlockedShrink. Unlike the other methods, this one may be
-  // called on any thread.
+
+  // Unlike the other methods, these two may be called on any thread.
+
+  // See Node::ReportBlockedShrink.
   virtual void OnBlockedShrink() {}
+  // Not OK if the cluster has been replaced. The node then answers writes,
+  // renewals of leases and linearizable reads with this error.
+  virtual Status Refusal() const { return Status::Ok(); }
 };
 
 }  // namespace strata::server

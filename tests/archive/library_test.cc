@@ -249,6 +249,17 @@ TEST_F(LibraryTest, ADestinationThatHasNeverExistedFailsTheOpen) {
   }
 }
 
+TEST_F(LibraryTest, AnEmptyDirectoryBesideArchivedDataFailsTheOpen) {
+  const auto db = Open();
+  CHECK_OK(db->Put("a", "1"));
+  CHECK_OK(db->WaitArchived(Revision(), kPatience));
+  CHECK_OK(db->Close());
+  EXPECT_THAT(Db::Open("unmounted", options_).ToString(),
+              HasSubstr("holds no store, but the archive"));
+  EXPECT_FALSE(env_.Exists("unmounted"));
+  EXPECT_EQ(Open()->Close(), Status::Ok());
+}
+
 TEST_F(LibraryTest, AReplacedStoreRefusesWrites) {
   MemoryBucket* const bucket = UseBucket();
   CHECK_OK(Open()->Put("a", "1"));

@@ -50,8 +50,10 @@ Status CheckMemberIsCurrent(Context& context) {
   const Status read = Call<etcdserverpb::RangeResponse>(
                           context, "/etcdserverpb.KV/Range", request)
                           .status();
-  const bool unconfirmed = read.code() == Code::kUnavailable ||
-                           read.code() == Code::kDeadlineExceeded;
+  const bool unconfirmed =
+      read.code() == Code::kUnavailable ||
+      read.code() == Code::kDeadlineExceeded ||
+      read.code() == Code::kFailedPrecondition;  // it has been replaced
   return unconfirmed && read.reason() != Reason::kNotSupportedForLearner
              ? read
              : Status::Ok();
