@@ -2,6 +2,8 @@
 #define STRATA_ENGINE_KEEP_REQUESTS_H_
 
 #include <algorithm>
+#include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -24,6 +26,33 @@ inline Status RefuseBudgetWithoutAge(const KeepRule& rule) {
   return InvalidArgumentError(
       "a rule with the age 0 keeps nothing, so it takes no budget; to change a "
       "rule's budget, repeat its age");
+}
+
+// Gives a budget to a rule that names none. `rules` are those of the store, in
+// the order of their prefixes. A log entry has the result, so that every
+// release applies the same rule.
+//
+// The rule keeps the budget of the one that it replaces, unless that is the
+// default. Otherwise "forever" has no budget. Any other age has the default, or
+// the larger budget of the rule that its keys have followed.
+inline KeepRule WithBudget(KeepRule rule, std::span<const KeptPrefix> rules) {
+  if (rule.max_bytes != 0 || rule.age <= Duration::zero()) return rule;
+  uint64_t followed = 0;
+  for (const KeptPrefix& kept : rules) {
+    if (!rule.prefix.starts_with(kept.rule.prefix)) continue;
+    const bool inherits = kept.rule.prefix == rule.prefix ||
+                          (kept.rule.max_bytes > kKeepBytesDefault &&
+                           rule.age != Duration::max());
+    followed = inherits ? kept.rule.max_bytes : 0;
+  }
+  if (followed != 0 && followed != kKeepBytesDefault) {
+    // An odd budget would mark it as a rule of `keep set --kubernetes`.
+    rule.max_bytes =
+        followed + (followed < kKeepBytesUnlimited ? followed % 2 : 0);
+  } else if (rule.age == Duration::max()) {
+    rule.max_bytes = kKeepBytesUnlimited;
+  }
+  return rule;
 }
 
 struct PurgedName {

@@ -451,7 +451,13 @@ class RemoteDb : public Base {
 
   Status Keep(const KeepRule& rule) override {
     RETURN_IF_ERROR(engine::RefuseBudgetWithoutAge(rule));
-    return ChangeKept(rpc::kSetKeepRuleMethod, rpc::EncodeKeepRule(rule));
+    // Strata 1.4 and older would give the default to a rule without a budget.
+    std::vector<KeptPrefix> rules;
+    if (rule.max_bytes == 0 && rule.age > Duration::zero()) {
+      ASSIGN_OR_RETURN(rules, ListKeepRules());
+    }
+    return ChangeKept(rpc::kSetKeepRuleMethod,
+                      rpc::EncodeKeepRule(engine::WithBudget(rule, rules)));
   }
   Status RemoveKeepRule(std::string_view prefix) override {
     return ChangeKept(rpc::kRemoveKeepRuleMethod,

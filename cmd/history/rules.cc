@@ -173,18 +173,9 @@ Status SetRule(const Session& session, const KeepRule& rule) {
   return Status::Ok();
 }
 
-// Prints notes if a rule that has just been set may not do what its user
-// expects.
-void NoteDoubtsAboutRule(const Session& session, const KeepFlags& flags,
-                         const KeepRule& rule) {
+// The prefix of a rule that has just been set may be mistyped.
+void NoteIfRuleHasNoKey(const Session& session, const KeepRule& rule) {
   session.out->flush();
-  if (KeepsAny(rule) && rule.max_bytes == 0 &&
-      (rule.age == Duration::max() || flags.parsed->Given("max-bytes"))) {
-    *session.err << "Note: the default budget applies, so the oldest versions "
-                    "are discarded beyond "
-                 << HumanBytes(BudgetOf(rule))
-                 << "; for no budget, pass --max-bytes unlimited\n";
-  }
   const KeyBounds keys = KeyBounds::OfPrefix(rule.prefix);
   if (!HasNoKey(*session.db, keys)) return;
   const std::string suggestion = SuggestForNewKeys(session.db, keys);
@@ -251,12 +242,13 @@ line::Outcome SetKeepRules(const Session& session, const KeepFlags& flags) {
   if (!named.ok()) return line::Outcome::BadArguments(named.status().message());
   ASSIGN_OR_RETURN(const KeptPrefixes before, session.db->ListKeepRules());
   if (flags.kubernetes) return SetPreset(session, flags, before);
+  const KeepRule rule = engine::WithBudget(*named, before);
   ASSIGN_OR_RETURN(const std::string effects,
-                   DiscardText(session.db, before, named->prefix, *named, 0));
+                   DiscardText(session.db, before, rule.prefix, rule, 0));
   line::Outcome confirmed = ConfirmEffects(session, flags, effects);
   if (confirmed.exit_code() != 0) return confirmed;
-  RETURN_IF_ERROR(SetRule(session, *named));
-  NoteDoubtsAboutRule(session, flags, *named);
+  RETURN_IF_ERROR(SetRule(session, rule));
+  NoteIfRuleHasNoKey(session, rule);
   return {};
 }
 
@@ -361,8 +353,9 @@ void AddRuleFlags(KeepFlags* values, line::Flags* flags) {
   line::Flag* const budget = flags->AddSize(
       "max-bytes", &values->rule.max_bytes,
       "The budget: the oldest versions are discarded beyond this compressed "
-      "size. By default 1GiB, and for all rules of --kubernetes 4GiB; "
-      "unlimited is no budget");
+      "size; unlimited is no budget. By default a rule keeps its budget. A new "
+      "one has 1GiB, none with --age forever, and 4GiB for all rules of "
+      "--kubernetes");
   budget->set = [set = budget->set](const std::string& word) {
     Status status =
         set(word == "unlimited" ? std::to_string(kKeepBytesUnlimited) : word);

@@ -140,7 +140,9 @@ void Keeper::Set(const KeepRule& rule, const Done& done) {
   if (valid.ok()) valid = engine::RefuseBudgetWithoutAge(rule);
   if (!valid.ok()) return done(valid);
   Admit(done, [this, rule, done] {
-    ChangeRule({KeepChange::Kind::kSet, rule}, done);
+    const auto rules =
+        engine::KeptState(*store_->Pin()->keyspace()).ListRules();
+    ChangeRule({KeepChange::Kind::kSet, engine::WithBudget(rule, rules)}, done);
   });
 }
 

@@ -100,6 +100,22 @@ class KeepTests:
                                    max_bytes=wrong)
         self.assertRaisesRegex(ValueError, 'age="forever"', self.db.keep, b"a/", age="never")
 
+    def test_a_rule_that_names_no_budget_discards_no_more_than_before(self) -> None:
+        def budget(prefix: bytes, **limits: str) -> int:
+            self.db.keep(prefix, **limits)
+            return next(rule.max_bytes for rule in self.reader().keep_rules() if rule.prefix == prefix)
+
+        self.assertEqual(1 << 30, budget(b"a/", age="1y"))
+        self.assertEqual(2**62, budget(b"a/", age="forever"))
+        self.assertEqual(2**62, budget(b"b/", age="forever"))
+        self.assertEqual(500 << 30, budget(b"c/", age="1y", max_bytes="500GiB"))
+        self.assertEqual(500 << 30, budget(b"c/", age="2y"))
+        self.assertEqual(500 << 30, budget(b"c/", age="forever"))
+        self.assertEqual(500 << 30, budget(b"c/part/", age="2y"))
+        self.assertEqual(1 << 20, budget(b"c/", age="2y", max_bytes="1MiB"))
+        self.assertEqual(1 << 20, budget(b"c/", age="3y"))
+        self.assertEqual(1 << 30, budget(b"c/other/", age="3y"))
+
     def test_a_read_of_a_gap_names_its_remedy(self) -> None:
         old, _ = self.write_past()
         db = self.reader()

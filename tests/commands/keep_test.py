@@ -240,6 +240,15 @@ class Rules(Case):
         for flags in "--age 29d", "--age 30d --max-bytes 8MB":
             self.assertIn("discards", self.ctl(f"keep set --kubernetes {flags}", 5, "n\n"))
 
+    def test_a_rule_that_takes_over_the_budget_of_the_preset_is_the_users(self) -> None:
+        self.serve()
+        self.ctl("keep set --kubernetes --age 1d")
+        share = self.rules()["/registry/pods/"]["max_bytes"]
+        self.ctl("keep set /registry/pods/ --age 2d")
+        self.assertIn('Your rule for "/registry/pods/" stays', self.ctl("keep set --kubernetes --age 1d"))
+        pods = self.rules()["/registry/pods/"]
+        self.assertEqual((pods["age_seconds"], pods["max_bytes"]), (2 * 86400, share + 1))
+
     def test_the_preset_keeps_secrets_until_told_not_to(self) -> None:
         self.serve()
         for flags, kept in ("", False), ("--with-secrets", True), ("", True), ("--with-secrets=false -y", False):

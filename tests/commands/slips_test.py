@@ -119,13 +119,15 @@ class Case(unittest.TestCase):
 
         self.assertIn("there are no rules", self.call("keep list").stderr)
         for flags in "--age forever", "--age forever --max-bytes 0":
-            self.assertIn("pass --max-bytes unlimited", self.call(f"keep set --all {flags}").stderr)
-        self.assertEqual(budgets(), {"": 1 << 30})
+            self.assertIn("without a budget", self.call(f"keep set --all {flags}").stdout)
+        self.assertEqual(budgets(), {"": 2**62})
+        self.assertIn("beyond 500 GB", self.call("keep set --all --age forever --max-bytes 500GB", 5).stderr)
+        self.call("keep set --all --age 1y --max-bytes 500GB -y")
+        self.assertEqual(self.call("keep set --all --age 2y").stdout, "Rule for all keys: keep 730d, at most 500 GB\n")
         self.assertIn("pass unlimited", self.call("keep set --all --age 1y --max-bytes none", 1).stderr)
         said = self.call("keep set --all --age forever --max-bytes unlimited")
         self.assertEqual((said.stdout, said.stderr), ("Rule for all keys: keep forever, without a budget\n", ""))
         self.assertRegex(self.call("keep list").stdout, r"forever +0 B +unlimited ")
-        self.assertIn("beyond 1.1 GB", self.call("keep set --all --age forever", 5).stderr)
         # The largest integer is odd, like the budgets by which the preset knows its own rules.
         own = {"/registry/pods/": 2**63 - 1, "/registry/jobs/": 2**63 - 1, "/registry/minions/": 2**62}
         for prefix, size in own.items():

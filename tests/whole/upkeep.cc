@@ -193,6 +193,11 @@ void Workload::ChangeRule() {
              rule.max_bytes, " bytes");
   const Status kept = Insist([&](Db* db) { return db->Keep(rule); });
   if (!kept.ok()) run_.Fail("the rule cannot be set: ", kept);
+  // A rule that names no budget keeps the one that it has.
+  if (const auto old = truth_.rules().find(rule.prefix);
+      old != truth_.rules().end() && rule.max_bytes == 0 &&
+      rule.age > seconds(0))
+    rule.max_bytes = old->second.max_bytes;
   truth_.SetRule(rule, run_.Now());
 }
 

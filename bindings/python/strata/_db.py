@@ -392,8 +392,9 @@ class Db(_core.Db, Reader):
         """Keeps each version of a prefix's keys for `age` after it was replaced or deleted, despite compactions.
 
         The rule is stored with the data, and the longest prefix wins. An age of 0 keeps nothing, and "forever"
-        discards nothing for its age. The oldest versions are discarded beyond the budget `max_bytes`, which is 1 GiB
-        if it is 0; "unlimited" sets no budget. Shortening a rule discards immediately.
+        discards nothing for its age. The oldest versions are discarded beyond the budget `max_bytes`; "unlimited" sets
+        none. Without `max_bytes` a rule keeps its budget, and a new one has 1 GiB, or none if its age is "forever".
+        Shortening a rule discards immediately.
         """
         arguments = c_bytes(prefix, "prefix"), *rule_limits(age, max_bytes)
         self._run(lambda: check(lib.strata_keep(self._handle, *arguments)))
