@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <ctime>
-#include <iostream>
 #include <string>
 
 #include "base/local_zone.h"
@@ -39,17 +38,11 @@ int64_t SystemNanos() {
 
 StatusOr<PointInTime> ParseTimeFlag(std::string_view text, Tense tense,
                                     int64_t now) {
-  StatusOr<PointInTime> point = ParsePointInTime(text, now, tense);
-  if (point.ok() && HasCapitalM(text)) {
-    std::cerr << "Warning: " << CapitalMWarning(text) << "\n";
-  }
-  return point;
+  RETURN_IF_ERROR(RefuseCapitalM(text));
+  return ParsePointInTime(text, now, tense);
 }
 
 StatusOr<PointInTime> ParseRestoreTime(std::string_view text, int64_t now) {
-  // 1.1.0 took an age only with this word.
-  if (!Lower(Trimmed(text)).ends_with(" ago"))
-    RETURN_IF_ERROR(RefuseCapitalM(text));
   StatusOr<PointInTime> past = ParseTimeFlag(text, Tense::kPast, now);
   if (past.ok()) return past;
   StatusOr<PointInTime> any = ParseTimeFlag(text, Tense::kAny, now);

@@ -13,8 +13,7 @@ namespace strata::text {
 
 int64_t SystemNanos();  // since 1970
 
-// ParsePointInTime for a flag that has always read a capital M as minutes. It
-// prints that warning to standard error.
+// ParsePointInTime, which also refuses the ambiguous unit M.
 StatusOr<PointInTime> ParseTimeFlag(std::string_view text, Tense tense,
                                     int64_t now = SystemNanos());
 // The same in the past tense, but it takes a future date: a restore judges that

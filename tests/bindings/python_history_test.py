@@ -4,7 +4,6 @@ import datetime
 import math
 import os
 import subprocess
-import sys
 import time
 from unittest import mock
 
@@ -159,11 +158,13 @@ class EmbeddedTest(StrataTests, stores.Case):
         self.assertRaisesRegex(ValueError, "in the future", self.db.view, at="2200-01-01")
         self.assertRaisesRegex(ValueError, "in the future", self.db.compact, now() + HOUR)
 
-    def test_a_capital_m_is_minutes_with_one_warning(self):
-        program = "from strata._units import seconds; print([seconds(x, '') for x in ('12M', '12M', '12 months')])"
-        done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True,
-                              env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)})
-        self.assertEqual(("[720.0, 720.0, 31536000.0]\n", 1), (done.stdout, done.stderr.count("read as minutes")))
+    def test_a_capital_m_is_refused(self):
+        self.assertRaisesRegex(ValueError, "M is ambiguous", self.db.put, b"k", b"", ttl="12M")
+        for option in "keep_age", "archive_retention":
+            self.assertRaisesRegex(ValueError, "M is ambiguous", strata.open, self.folder / "new", **{option: "6M"})
+        self.assertFalse((self.folder / "new").exists())
+        for age in "6m", "6mo", "6 Months", "6MS":
+            strata.open(self.folder / "new", keep_age=age).close()
 
     def test_bad_ttls(self):
         for put in self.db.put, strata.Batch().put, Put:

@@ -92,8 +92,7 @@ class OnStrata(Case):
         self.assertEqual(len(self.log("--since", "1y", "--until", "2200-01-01")), 2)
         self.assertIn("in the future", self.ctl("history", "--since", "2200-01-01", status=1))
         self.assertIn("cannot load the time zone", self.ctl("get", "k", "--at", "9:30", status=1, TZ="No/Where"))
-        self.assertIn("read as minutes", run(STRATACTL, "--endpoints", self.endpoint, "history", "--since=6M").stderr)
-        for line in ("put k v --ttl 6M", "compaction 6M"):
+        for line in ("put k v --ttl 6M", "compaction 6M", "history --since=6M"):
             self.assertIn("ambiguous", self.ctl(*line.split(), status=1))
         self.assertEqual(self.ctl("compaction", f"@{good.timestamp():.6f}"), "compacted revision 2\n")
         for again in (f"@{good.timestamp():.6f}", "30d"):
