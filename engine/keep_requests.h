@@ -55,6 +55,15 @@ inline KeepRule WithBudget(KeepRule rule, std::span<const KeptPrefix> rules) {
   return rule;
 }
 
+// An empty prefix is most likely a variable that was never set. A Db with a
+// prefix has added its own before this check.
+inline Status RefusePurgeOfAllKeys(const PurgeRequest& request) {
+  if (!request.prefix || !request.key.empty()) return Status::Ok();
+  return InvalidArgumentError(
+      "the prefix is empty, and would purge the past of all keys; if that is "
+      "meant, remove the rules, compact at the current revision, and erase");
+}
+
 struct PurgedName {
   std::string name;
   bool is_prefix = false;

@@ -23,6 +23,8 @@ StatusOr<std::string> CallKeep(const ReadCall& call, std::string_view method,
 
 StatusOr<EraseResult> CallPurge(const ReadCall& call,
                                 const PurgeRequest& request) {
+  // Strata 1.4 and older would purge all keys.
+  RETURN_IF_ERROR(engine::RefusePurgeOfAllKeys(request));
   ASSIGN_OR_RETURN(const auto names, engine::NamesOf(request));
   const auto send = [&call](const PurgeRequest& part) {
     return CallKeep(call, rpc::kPurgeMethod, rpc::EncodePurgeRequest(part));

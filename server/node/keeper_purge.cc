@@ -7,6 +7,7 @@
 
 #include "engine/keep/read/past_tally.h"
 #include "engine/keep/state/kept_state.h"
+#include "engine/keep_requests.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
 #include "server/auth/auth.h"
@@ -51,6 +52,8 @@ struct Keeper::PurgeJob {
 };
 
 void Keeper::Purge(const PurgeRequest& request, const Purged& done) {
+  if (const Status all = engine::RefusePurgeOfAllKeys(request); !all.ok())
+    return done(all);
   auto names = engine::NamesOf(request);
   if (!names.ok()) return done(names.status());
   const Job job = std::make_shared<PurgeJob>();

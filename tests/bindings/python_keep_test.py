@@ -116,6 +116,16 @@ class KeepTests:
         self.assertEqual(1 << 20, budget(b"c/", age="3y"))
         self.assertEqual(1 << 30, budget(b"c/other/", age="3y"))
 
+    def test_a_purge_of_an_empty_prefix_is_refused(self) -> None:
+        if isinstance(self, PrefixedTest):
+            self.skipTest("not applicable: it has a prefix of its own")
+        for value in b"1", b"2":
+            self.db.put(b"k", value)
+        for db in self.db, self.db.prefixed(b""):
+            self.assertRaisesRegex(strata.InvalidArgumentError, "prefix is empty.*compact", db.purge, prefix=b"")
+        self.assertEqual(2, len(self.db.history(b"k")))
+        self.assertEqual(1, self.db.prefixed(b"k").purge(prefix=b"").versions)
+
     def test_a_read_of_a_gap_names_its_remedy(self) -> None:
         old, _ = self.write_past()
         db = self.reader()
@@ -258,8 +268,7 @@ class EmbeddedTest(KeepTests, stores.Case):
         pairs = {b"%04d" % number: b"" for number in range(4100)}
         old = self.db.load(pairs)
         self.db.load(pairs)
-        with self.assertWarnsRegex(RuntimeWarning, "past of all keys"):
-            self.db.purge(prefix=b"")
+        self.db.purge(prefixes=[b"0", b"1", b"2", b"3", b"4"])
         self.assertEqual(list(pairs), [gap.begin for gap in self.db.gaps(old)])
 
     def test_asyncio(self) -> None:

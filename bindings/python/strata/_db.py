@@ -5,7 +5,6 @@ import datetime
 import functools
 import itertools
 import time
-import warnings
 from collections.abc import Callable, Generator, Iterable
 from typing import Any, cast
 
@@ -426,10 +425,7 @@ class Db(_core.Db, Reader):
         Warns if bytes remain in the store's files, as they do while one of its iterators is open.
         Also warns after an empty prefix has selected the whole store.
         """
-        result = purge(self._handle, key, prefix, keys, prefixes, progress)
-        if prefix is not None and not self._prefix + to_bytes(prefix, "prefix"):
-            warnings.warn("the prefix is empty, so the past of all keys was purged", RuntimeWarning, stacklevel=2)
-        return result
+        return purge(self._handle, key, prefix, keys, prefixes, progress)
 
     def purged_revision(self) -> int:
         """No purge has removed a later change. If changes() or diff() began before it, they may lack a delete."""

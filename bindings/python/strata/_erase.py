@@ -77,7 +77,7 @@ def erase(progress: Callable[[EraseProgress], object] | None, function: Any, *ar
 def purge(handle: Any, key: Bytes | None, prefix: Bytes | None, keys: Iterable[Bytes] | None,
           prefixes: Iterable[Bytes] | None, progress: Callable[[EraseProgress], object] | None) -> EraseResult:
     if (key is not None) + (prefix is not None) + (keys is not None or prefixes is not None) != 1:
-        raise TypeError("pass either a key, or prefix=, or keys= and prefixes=; prefix=b'' selects all keys")
+        raise TypeError("pass either a key, or prefix=, or keys= and prefixes=")
     exact, starts = c_bytes_list(keys, "keys"), c_bytes_list(prefixes, "prefixes")
     if key is not None:
         result = erase(progress, lib.strata_purge, handle, c_bytes(key, "key"), 0)
