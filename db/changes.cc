@@ -10,8 +10,10 @@
 #include <vector>
 
 #include "base/crc32c.h"
+#include "base/numbers.h"
 #include "base/shortage.h"
 #include "db/emulated_changes.h"
+#include "db/keep.h"
 #include "db/key_intervals.h"
 #include "db/reads.h"
 #include "engine/errors.h"
@@ -27,6 +29,10 @@ namespace {
 // gives up after this many checks.
 constexpr Duration kReplayCheckInterval = std::chrono::seconds(1);
 constexpr int kReplayChecksMax = 60;
+
+// In a page token, this and ChangeQuery::purged_before follow the position if
+// the read has yet to pass that revision.
+constexpr char kPurgeMark = '~';
 
 // Never 0, and too short to identify a key.
 uint32_t KeyHashOf(const WatchedChange& change) {
@@ -164,7 +170,20 @@ StatusOr<api::ChangeQuery> api::ChangeQuery::Of(const ChangesOptions& options) {
       .position = {options.after, options.until, options.reverse},
       .limit = options.limit > 0 ? options.limit : INT64_MAX};
   RETURN_IF_ERROR(query.selection.CheckLimits());
-  RETURN_IF_ERROR(query.position.ResumeAt(options.page_token));
+  std::string_view token = options.page_token;
+  if (const size_t mark = token.find(kPurgeMark);
+      mark != std::string_view::npos && mark > 0) {
+    if (const auto purged = ParseInteger<int64_t>(token.substr(mark + 1))) {
+      query.purged_before = Revision(*purged);
+      token = token.substr(0, mark);
+    }
+  }
+  RETURN_IF_ERROR(query.position.ResumeAt(token));
+  query.fenced = !options.skip_gaps && !options.reverse &&
+                 !query.keys.empty() && !AcrossPurges::active();
+  if (!query.purged_before &&
+      (!token.empty() || query.position.after > Revision(1)))
+    query.purged_before = Revision();
   if (query.position.key_hash != 0 && query.position.taken > 0) {
     query.repeated_hash = std::exchange(query.position.key_hash, 0);
     --query.position.taken;
@@ -173,7 +192,27 @@ StatusOr<api::ChangeQuery> api::ChangeQuery::Of(const ChangesOptions& options) {
   return query;
 }
 
+Status api::SelectedChanges::NoteEarlierPurges() {
+  if (!rest_.fenced || rest_.purged_before) return Status::Ok();
+  ASSIGN_OR_RETURN(rest_.purged_before, PurgedRevision());
+  return Status::Ok();
+}
+
+// Each page is checked before it is delivered. Otherwise a program that saves
+// its position after each change could resume beyond the purge.
 StatusOr<std::vector<WatchedChange>> api::SelectedChanges::Read() {
+  if (!rest_.fenced || rest_.limit == 0 || rest_.position.done())
+    return ReadAfterToken();
+  RETURN_IF_ERROR(NoteEarlierPurges());
+  const Revision after = rest_.position.after;
+  ASSIGN_OR_RETURN(auto changes, ReadAfterToken());
+  ASSIGN_OR_RETURN(const Revision purged, PurgedRevision());
+  if (purged > rest_.purged_before)
+    RETURN_IF_ERROR(CheckNoPurgeAfter(after, purged));
+  return changes;
+}
+
+StatusOr<std::vector<WatchedChange>> api::SelectedChanges::ReadAfterToken() {
   const Revision revision = rest_.position.next();
   ASSIGN_OR_RETURN(auto changes, ReadAndAdvance());
   const uint32_t expected = std::exchange(repeated_hash_, 0);
@@ -222,7 +261,10 @@ StatusOr<std::vector<WatchedChange>> api::SelectedChanges::ReadAndAdvance() {
 }
 
 std::string api::SelectedChanges::NextPageToken() {
-  return rest_.limit == 0 ? rest_.position.Token() : "";
+  if (rest_.limit != 0) return "";
+  const Revision purged = rest_.purged_before.value_or(Revision());
+  if (purged <= rest_.position.after) return rest_.position.Token();
+  return rest_.position.Token() + kPurgeMark + std::to_string(purged.value());
 }
 
 ChangeIterator api::Iterate(StatusOr<std::unique_ptr<SelectedChanges>> source) {

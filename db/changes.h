@@ -2,6 +2,7 @@
 #define STRATA_DB_CHANGES_H_
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -37,6 +38,12 @@ struct ChangeQuery {
   // The token's key_hash. If it has one, the position and the limit include the
   // last change of the previous page.
   uint32_t repeated_hash = 0;
+  // Whether a purge of unread changes fails the read; see db/keep.h.
+  bool fenced = false;
+  // A read from the first revision has never seen the keys of earlier purges,
+  // and so may pass them. This is Db::PurgedRevision when it began, and 0 for
+  // any other read. It is unset until the store has been asked.
+  std::optional<Revision> purged_before = std::nullopt;
 };
 
 // The base of every store's source. It applies the limit, and supplies the
@@ -59,9 +66,14 @@ class SelectedChanges : public ChangeSource {
   // As Read, but it may exceed the limit.
   virtual StatusOr<std::vector<WatchedChange>> ReadSelected() = 0;
   virtual StatusOr<std::vector<HistoryGap>> Gaps(const GapOptions& options) = 0;
+  // As Db::PurgedRevision, no older than the last page; 0 if it is unknown.
+  virtual StatusOr<Revision> PurgedRevision() { return Revision(); }
   Status Resolve(Revision current) { return rest_.position.Resolve(current); }
+  // A subclass that fetches a page before the first Read calls this first.
+  Status NoteEarlierPurges();
 
  private:
+  StatusOr<std::vector<WatchedChange>> ReadAfterToken();
   StatusOr<std::vector<WatchedChange>> ReadAndAdvance();
 
   ChangeQuery rest_;

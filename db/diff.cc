@@ -7,6 +7,7 @@
 
 #include "base/shortage.h"
 #include "db/gaps.h"
+#include "db/keep.h"
 #include "db/reads.h"
 #include "engine/key_value.h"
 #include "strata/db.h"
@@ -103,6 +104,7 @@ class PartialDiff : public DiffSource {
     DiffOptions options = form_;
     options.begin = parts_.front().begin;
     options.end = parts_.front().end;
+    const api::AcrossPurges skips_gaps;
     diff_ = db.Diff(options);
   }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <span>
 
+#include "db/keep.h"
 #include "strata/db.h"
 
 namespace strata::api {
@@ -49,6 +50,7 @@ std::vector<char> FindUnchanged(std::span<const HistoryGap> gaps,
 
 ChangeLister ChangesBetween(Db* db, Revision after, Revision until) {
   return [=](const KeyBounds& keys) {
+    const AcrossPurges listing;
     return db->Changes(
         {.begin = keys.begin, .end = keys.end, .after = after, .until = until});
   };

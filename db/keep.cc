@@ -3,6 +3,7 @@
 #include "db/keep.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "db/reads.h"
@@ -50,6 +51,15 @@ StatusOr<std::vector<HistoryGap>> Db::Gaps(const GapOptions& options) const {
 }
 
 StatusOr<Revision> Db::PurgedRevision() const { return KeepsNothing(); }
+
+Status api::CheckNoPurgeAfter(Revision after, Revision purged) {
+  if (purged <= after) return Status::Ok();
+  return OutOfRangeError("a purge has removed changes after revision " +
+                         std::to_string(after.value()) +
+                         ", perhaps the delete of a key; to keep a copy, read "
+                         "all keys again; to list what is left, pass skip_gaps")
+      .WithReason(Reason::kCompacted);
+}
 
 StatusOr<EraseResult> api::EraseAfterPurge(
     Db* db, StatusOr<EraseResult> purged, const EraseWatch& progress,

@@ -413,7 +413,11 @@ class RemoteDb : public Base {
   ChangeIterator Changes(const ChangesOptions& options) override {
     client::ChangesFallback fallback = {
         .db = {this, alive_},
-        .native = [this](const ChangesOptions& all) { return Changes(all); },
+        .native =
+            [this](const ChangesOptions& all) {
+              const api::AcrossPurges checked_by_caller;
+              return Changes(all);
+            },
         .replay =
             [this](const ChangesOptions& all) { return Db::Changes(all); }};
     return api::Iterate(client::Changes(Calls(), std::move(fallback), options,
@@ -491,11 +495,7 @@ class RemoteDb : public Base {
                                 progress);
   }
   StatusOr<Revision> PurgedRevision() const override {
-    ASSIGN_OR_RETURN(
-        const std::string response,
-        Wait(rpc::kPurgedMethod,
-             rpc::HistoryCall{.serializable = options_.serializable}.Encode()));
-    return Revision(NumberIn(response, 1));
+    return client::PurgedRevision(Calls(), options_.serializable);
   }
 
   StatusOr<DbStats> GetStats() const override {

@@ -10,6 +10,7 @@
 #include "client/store/deadlines.h"
 #include "client/store/keep.h"
 #include "db/diff.h"
+#include "db/keep.h"
 #include "engine/key_bounds.h"
 #include "rpc/api/diff_call.h"
 #include "strata/sources.h"
@@ -119,6 +120,7 @@ class RemoteDiff : public DiffSource {
       }
       RETURN_IF_ERROR(page.status());
       to_ = page->to;
+      RETURN_IF_ERROR(CheckPurges());
       for (const rpc::DiffReply::Row& row : page->rows) {
         ASSIGN_OR_RETURN(keys.emplace_back(),
                          api::DecodeKeyDiff(row.before, row.after));
@@ -129,11 +131,20 @@ class RemoteDiff : public DiffSource {
   }
 
  private:
+  Status CheckPurges() const {
+    const rpc::DiffCall& form = pages_.form();
+    if (across_purges_ || !api::IsFenced(form.from, to_)) return Status::Ok();
+    ASSIGN_OR_RETURN(const Revision purged,
+                     KnownPurgedRevision(pages_.call(), form.serializable));
+    return api::CheckNoPurgeAfter(std::min(form.from, to_), purged);
+  }
+
   Status FallBack() {
     const rpc::DiffCall& form = pages_.form();
     ASSIGN_OR_RETURN(const ReadView from, NewCalledView(pages_, form.from));
     ASSIGN_OR_RETURN(const ReadView to, NewCalledView(pages_, form.to));
     to_ = to.revision();
+    RETURN_IF_ERROR(CheckPurges());
     merged_ = api::MergeViews(from, to,
                               {.begin = pages_.left().begin,
                                .end = pages_.left().end,
@@ -141,6 +152,7 @@ class RemoteDiff : public DiffSource {
     return Status::Ok();
   }
 
+  const bool across_purges_ = api::AcrossPurges::active();
   DiffPager pages_;
   Revision to_;
   std::vector<KeyDiff> first_;

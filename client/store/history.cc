@@ -55,6 +55,7 @@ class RemoteChanges : public api::SelectedChanges {
       next_.until = now.revision;
     }
     const Revision until = next_.until;
+    RETURN_IF_ERROR(NoteEarlierPurges());
     RETURN_IF_ERROR(ReadPage());
     return Resolve(std::max(until, next_.until));
   }
@@ -72,6 +73,13 @@ class RemoteChanges : public api::SelectedChanges {
     return db->Gaps(options);
   }
 
+  StatusOr<Revision> PurgedRevision() override {
+    if (!purged_) {
+      ASSIGN_OR_RETURN(purged_, KnownPurgedRevision(call_, serializable_));
+    }
+    return *purged_;
+  }
+
   // Whether a server before 1.3 can answer.
   bool is_plain() const {
     const engine::ChangeSelection& selection = rest().selection;
@@ -80,6 +88,7 @@ class RemoteChanges : public api::SelectedChanges {
   }
 
   Status ReadPage() {
+    purged_.reset();
     const KeyRange keys = rest().keys.range();
     const StatusOr<rpc::HistoryPage> page =
         ReadHistoryPage(call_, rpc::kChangesMethod,
@@ -128,6 +137,7 @@ class RemoteChanges : public api::SelectedChanges {
   const bool serializable_;
   engine::ChangePosition next_;  // after page_
   std::vector<WatchedChange> page_;
+  std::optional<Revision> purged_;  // asked since the last page
   std::unique_ptr<api::SelectedChanges> emulated_;
 };
 

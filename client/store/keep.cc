@@ -38,6 +38,20 @@ StatusOr<EraseResult> CallPurge(const ReadCall& call,
   return EraseResult();
 }
 
+StatusOr<Revision> PurgedRevision(const ReadCall& call, bool serializable) {
+  const rpc::HistoryCall request = {.serializable = serializable};
+  ASSIGN_OR_RETURN(const std::string response,
+                   call(rpc::kPurgedMethod, request.Encode()));
+  return Revision(NumberIn(response, 1));
+}
+
+StatusOr<Revision> KnownPurgedRevision(const ReadCall& call,
+                                       bool serializable) {
+  StatusOr<Revision> purged = PurgedRevision(call, serializable);
+  if (purged.status().code() == Code::kUnimplemented) return Revision();
+  return purged;
+}
+
 StatusOr<rpc::GapList> ListGaps(const ReadCall& call, const KeyRange& range,
                                 Revision revision, int64_t limit,
                                 bool serializable, Revision until) {

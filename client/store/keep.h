@@ -17,6 +17,10 @@ StatusOr<std::string> CallKeep(const ReadCall& call, std::string_view method,
 StatusOr<EraseResult> CallPurge(const ReadCall& call,
                                 const PurgeRequest& request);
 
+// Db::PurgedRevision. The second returns 0 if the server lacks the method.
+StatusOr<Revision> PurgedRevision(const ReadCall& call, bool serializable);
+StatusOr<Revision> KnownPurgedRevision(const ReadCall& call, bool serializable);
+
 // Unimplemented if a member lacks the method. `limit`: 0 for kGapsMax.
 StatusOr<rpc::GapList> ListGaps(const ReadCall& call, const KeyRange& range,
                                 Revision revision, int64_t limit,

@@ -124,7 +124,8 @@ StatusOr<ReadView> HeldStore::NewView(ViewPins* pins, Revision revision) const {
 ChangeIterator HeldStore::NewChanges(ViewPins* pins,
                                      std::shared_ptr<CallGate> calls,
                                      const ChangesOptions& options) const {
-  auto changes = NewStoredChanges(std::move(calls), store_, options);
+  auto changes =
+      NewStoredChanges(std::move(calls), store_, options, /*fenced=*/true);
   if (read_only_ == nullptr || !changes.ok()) {
     return api::Iterate(std::move(changes));
   }

@@ -15,6 +15,7 @@
 #include "engine/keep/read/past_changes.h"
 #include "engine/keep/read/past_range.h"
 #include "engine/keep/read/past_reader.h"
+#include "engine/keep/state/kept_state.h"
 #include "engine/key_bounds.h"
 #include "engine/key_value.h"
 #include "engine/keyspace/key_copy.h"
@@ -84,6 +85,13 @@ class StoredChanges : public api::SelectedChanges {
     return ReadGaps(*store_, options);
   }
 
+  // Once the Db is closed, a read that would have needed the store has failed.
+  StatusOr<Revision> PurgedRevision() override {
+    const CallGate::Call call(calls_.get());
+    if (call.refused()) return Revision();
+    return engine::KeptState(*store_->Pin()->keyspace()).purged();
+  }
+
   const std::shared_ptr<CallGate> calls_;  // the Db may be destroyed first
   const engine::Store* const store_;       // valid only inside a Call
   engine::PastChanges reader_;
@@ -107,8 +115,9 @@ class StoredChanges : public api::SelectedChanges {
 
 StatusOr<std::unique_ptr<api::SelectedChanges>> NewStoredChanges(
     std::shared_ptr<CallGate> calls, const engine::Store* store,
-    const ChangesOptions& options) {
+    const ChangesOptions& options, bool fenced) {
   ASSIGN_OR_RETURN(api::ChangeQuery query, api::ChangeQuery::Of(options));
+  query.fenced = query.fenced && fenced;
   RETURN_IF_ERROR(query.position.Resolve(store->revision()));
   const Revision after = query.position.after;
   if (!options.skip_gaps && !options.reverse &&

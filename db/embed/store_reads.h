@@ -30,10 +30,11 @@ StatusOr<Revision> ReadRevisionAt(
     const engine::Store& store, Timestamp time,
     std::optional<int64_t> wall_now = std::nullopt);
 
-// `store` must exist until `calls` is closed or the source is destroyed.
+// `store` must exist until `calls` is closed or the source is destroyed. Only
+// with `fenced` does a purge fail the read; see db/keep.h.
 StatusOr<std::unique_ptr<api::SelectedChanges>> NewStoredChanges(
     std::shared_ptr<CallGate> calls, const engine::Store* store,
-    const ChangesOptions& options);
+    const ChangesOptions& options, bool fenced = false);
 
 StatusOr<std::optional<RecordWithDeadline>> ReadWithDeadline(
     const engine::Store& store, std::string_view key, Revision revision);

@@ -1,9 +1,12 @@
 #include "db/embed/stored_diff.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "db/diff.h"
+#include "db/keep.h"
+#include "engine/keep/state/kept_state.h"
 #include "engine/key_bounds.h"
 #include "engine/store/diff_reader.h"
 #include "server/errors.h"
@@ -17,7 +20,12 @@ class StoredDiff : public DiffSource {
   StoredDiff(ViewPins* pins, std::shared_ptr<engine::PinnedReader> reader,
              std::unique_ptr<engine::DiffReader> diff,
              std::function<Status()> check)
-      : hold_(pins, std::move(reader)),
+      : keyspace_(reader->keyspace()),
+        older_(std::min(diff->from(), diff->to())),
+        fenced_(older_ < reader->compacted() &&
+                api::IsFenced(diff->from(), diff->to()) &&
+                !api::AcrossPurges::active()),
+        hold_(pins, std::move(reader)),
         diff_(std::move(diff)),
         check_(std::move(check)) {}
 
@@ -41,9 +49,15 @@ class StoredDiff : public DiffSource {
     hold_.Touch();
     Status stepped = diff_->Step(kStepWork).status();
     if (check_ != nullptr) RETURN_IF_ERROR(check_());
-    return stepped;
+    if (!stepped.ok() || !fenced_) return stepped;
+    return api::CheckNoPurgeAfter(older_,
+                                  engine::KeptState(*keyspace_).purged());
   }
 
+  const engine::Keyspace* const keyspace_;  // valid only inside a Call
+  const Revision older_;
+  // A purge takes nothing from the recent history that the reader holds.
+  const bool fenced_;
   ViewPins::Hold hold_;
   const std::unique_ptr<engine::DiffReader> diff_;
   const std::function<Status()> check_;

@@ -6,6 +6,7 @@
 #include <unordered_map>
 
 #include "base/host/threads.h"
+#include "db/keep.h"
 #include "db/key_intervals.h"
 #include "db/txn/attempt.h"
 #include "db/undo/key_rules.h"
@@ -275,6 +276,7 @@ StatusOr<bool> AtomicWrite::FindConflicts(Revision until) {
     places.emplace(plan_.changes[i].key, i);
   bool changed = false;
   for (const KeyBounds& keys : plan_.ranges) {
+    const api::AcrossPurges keeps_no_copy;
     DiffIterator diff = db_.Diff({.begin = keys.begin,
                                   .end = keys.end,
                                   .from = plan_.from,

@@ -6,6 +6,7 @@
 
 #include "db/diff.h"
 #include "db/gaps.h"
+#include "db/keep.h"
 #include "db/key_intervals.h"
 #include "db/reads.h"
 #include "db/undo/key_rules.h"
@@ -84,6 +85,7 @@ class KeyPlanner {
   }
 
   StatusOr<DiffIterator> Diff(const DiffOptions& options) const {
+    const api::AcrossPurges keeps_no_copy;
     if (is_one_store()) return states_.past.db->Diff(options);
     // past_ is a partial view, which omits the keys whose history is unknown. A
     // key whose history has just been discarded would look absent there, and

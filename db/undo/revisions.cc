@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "db/gaps.h"
+#include "db/keep.h"
 #include "db/undo/extent.h"
 #include "db/undo/remedies.h"
 #include "engine/history_gap.h"
@@ -99,6 +100,7 @@ class RevisionReader {
   Status Collect(const ChangesOptions& selection) {
     changes_.clear();
     uint64_t bytes = 0;
+    const api::AcrossPurges judged_later;  // by JudgeUnproven
     ChangeIterator changes = db_.Changes(selection);
     for (const WatchedChange& change : changes) {
       bytes += sizeof change + sizeof(KeyDiff) + 2 * change.kv->key.size() +

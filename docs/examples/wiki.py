@@ -11,7 +11,7 @@ def add_reason(txn: strata.Transaction, reason: bytes) -> None:
 
 
 def reason_of(db: strata.Db, revision: int) -> str | None:
-    changes = db.changes(prefix=b"reason/", after=revision - 1, until=revision)
+    changes = db.changes(prefix=b"reason/", after=revision - 1, until=revision, skip_gaps=True)
     written = {change.key: change.record.value for change in changes if not change.deleted}
     return written[max(written)].decode() if written else None
 
@@ -55,8 +55,8 @@ with strata.open("wiki") as db:
     recent = db.changes(prefix=b"page/", reverse=True, limit=3)
     show(db, "Recent changes", recent)
     show(db, "Earlier", db.changes(prefix=b"page/", reverse=True, limit=3, page_token=recent.next_page_token))
-    show(db, "By bob", db.changes(prefix=b"page/", by="bob", after="1d"))
+    show(db, "By bob", db.changes(prefix=b"page/", by="bob", after="1d", skip_gaps=True))
     show(db, "Trash", db.changes(prefix=b"page/", deleted=True, reverse=True, skip_gaps=True))
 
     roll_back(db, "cy", "bob")
-    show(db, "By cy", db.changes(prefix=b"page/", by="cy", after="1d"))
+    show(db, "By cy", db.changes(prefix=b"page/", by="cy", after="1d", skip_gaps=True))

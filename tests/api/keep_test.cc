@@ -137,7 +137,17 @@ TEST_P(KeepTest, APurgeOfManyKeysIsCountedAndAFollowerCanTell) {
   EXPECT_THAT(counts.unmatched, testing::ElementsAre("typo"));
   EXPECT_EQ(part->History("c").value().size(), 2U);
   EXPECT_EQ(store_.other()->PurgedRevision().value(), deleted);
-  EXPECT_FALSE(db_->Changes({.after = deleted - 1}).Valid());
+  for (Db* const db : {db_, store_.other()}) {
+    EXPECT_EQ(db->Changes({.after = deleted - 1}).status().reason(),
+              Reason::kCompacted);
+    EXPECT_EQ(db->Diff({.prefix = "conf/m/b/", .from = deleted - 1})
+                  .status()
+                  .reason(),
+              Reason::kCompacted);
+    EXPECT_EQ(db->Changes({.after = deleted}).status(), Status::Ok());
+    EXPECT_EQ(db->Diff({.from = deleted}).status(), Status::Ok());
+  }
+  EXPECT_FALSE(db_->Changes({.after = deleted - 1, .skip_gaps = true}).Valid());
 }
 
 TEST_P(KeepTest, APurgeForgetsItsKeysAlone) {
@@ -193,9 +203,11 @@ TEST_P(KeepTest, APurgeBetweenTwoPagesSkipsNothing) {
   EXPECT_EQ(Join(first), "a=1, b=1");
   Delete("a");
   CHECK_OK(db_->Purge({"a"}));
-  EXPECT_EQ(
-      Join(store_.other()->Changes({.page_token = first.next_page_token()})),
-      "c=1");
+  ChangesOptions next = {.page_token = first.next_page_token()};
+  EXPECT_EQ(store_.other()->Changes(next).status().reason(),
+            Reason::kCompacted);
+  next.skip_gaps = true;
+  EXPECT_EQ(Join(store_.other()->Changes(next)), "c=1");
 }
 
 TEST(TokenTest, AStoreWithoutSequencesNoticesAChangedRevision) {

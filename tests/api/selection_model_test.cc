@@ -7,11 +7,13 @@
 #include <cstdlib>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/random.h"
 #include "db/emulated_changes.h"
+#include "db/keep.h"
 #include "tests/api/stores.h"
 
 namespace strata::api_test {
@@ -132,6 +134,7 @@ class SelectionModelTest : public ApiTest {
   ChangeIterator ReadPage(const ChangesOptions& options) {
     if (random_.OneIn(4) && !IsEtcd()) {
       const auto plain = [this](const ChangesOptions& all) {
+        const api::AcrossPurges plain_store;
         return db_->Changes(all);
       };
       return api::Iterate(api::EmulateChanges({db_, alive_}, plain,
@@ -155,6 +158,19 @@ class SelectionModelTest : public ApiTest {
     }
   }
 
+  // Checks that a read cannot continue across a purge, and returns whether
+  // this one would.
+  bool CheckPurgeFence(const ChangesOptions& options) {
+    if (options.skip_gaps || options.reverse || !keeps_ ||
+        db_->PurgedRevision().value() <= options.after)
+      return false;
+    if (options.after > Revision(1) && options.after < options.until) {
+      EXPECT_EQ(AnyDb()->Changes(options).status().reason(),
+                Reason::kCompacted);
+    }
+    return true;
+  }
+
   void CheckChanges() {
     ChangesOptions options = {.prefix = AnyPrefix(),
                               .after = AnyFrom(start_),
@@ -169,6 +185,8 @@ class SelectionModelTest : public ApiTest {
     if (random_.OneIn(4)) options.component = OneOf({"n", "m", "b3"});
     if (random_.OneIn(4)) options.skip_prefixes = {OneOf({"a", "b1", "2"})};
     const Lines expected = Expected(options);
+    std::optional<api::AcrossPurges> lists_the_rest;
+    if (CheckPurgeFence(options)) lists_the_rest.emplace();
     if (options.until == now_) options.until = {};
     Lines read;
     std::string token;

@@ -116,6 +116,33 @@ class KeepTests:
         self.assertEqual(1 << 20, budget(b"c/", age="3y"))
         self.assertEqual(1 << 30, budget(b"c/other/", age="3y"))
 
+    def test_a_follower_cannot_continue_across_a_purge(self) -> None:
+        seen = self.db.load({b"ann": b"1", b"bob": b"1"})
+        self.db.delete(b"ann")
+        self.db.put(b"cy", b"1")
+        self.db.purge(b"ann")
+        db = self.reader()
+        for read in functools.partial(db.changes, after=seen), functools.partial(db.diff, seen):
+            with self.assertRaisesRegex(strata.CompactedError, "a purge has removed.*skip_gaps"):
+                next(read())
+            self.assertEqual([b"cy"], [each.key for each in read(skip_gaps=True)])
+        self.assertEqual([b"cy"], [each.key for each in db.changes(after=db.purged_revision())])
+        self.assertEqual([b"cy"], [each.key for each in db.changes(after=seen, reverse=True)])
+        self.assertEqual([b"bob", b"cy"], [each.key for each in db.diff(0)])
+
+    def test_pages_from_the_beginning_pass_only_earlier_purges(self) -> None:
+        for key in b"a", b"b", b"c", b"gone":
+            self.db.put(key, b"1")
+        self.db.delete(b"gone")
+        self.db.purge(b"gone")
+        first = self.db.changes(limit=2)
+        self.assertEqual([b"a", b"b"], [each.key for each in first])
+        self.assertEqual([b"c"], [each.key for each in self.db.changes(page_token=first.next_page_token)])
+        self.db.delete(b"a")
+        self.db.purge(b"a")
+        with self.assertRaises(strata.CompactedError):
+            list(self.db.changes(page_token=first.next_page_token))
+
     def test_a_purge_of_an_empty_prefix_is_refused(self) -> None:
         if isinstance(self, PrefixedTest):
             self.skipTest("not applicable: it has a prefix of its own")

@@ -158,7 +158,7 @@ void Reader::Changes(const Selection& selection, Revision after,
              options.limit, " deleted ", options.deleted, " skip ",
              options.skip_gaps, " by ", options.by.value_or("(any)"));
   auto got = scene_.Retry([&](Db* db) { return ReadPages(db, options); });
-  if (!got.ok()) return CheckRefusal(got.status(), selection, after);
+  if (!got.ok()) return CheckRefusalToContinue(got.status(), selection, after);
   truth_.Age(run_.Now());
   std::vector<const Version*> right = ChangesOf(selection, options);
   // A repair rewrites the changes of a revision, possibly in another order. So

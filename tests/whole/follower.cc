@@ -5,12 +5,14 @@
 #include <map>
 #include <utility>
 
+#include "db/keep.h"
 #include "engine/keep_requests.h"
 
 namespace strata::whole {
 namespace {
 
 StatusOr<std::vector<Commit>> ReadCommits(Db* db, Revision after) {
+  const api::AcrossPurges made_up_for;  // by FollowPurge
   ChangeIterator changes = db->Changes({.after = after});
   std::vector<Commit> commits;
   const auto extend_to = [&](Revision revision) {

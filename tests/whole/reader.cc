@@ -109,6 +109,17 @@ void Reader::CheckRefusal(const Status& error, const Selection& selection,
   }
 }
 
+void Reader::CheckRefusalToContinue(const Status& error,
+                                    const Selection& selection,
+                                    Revision after) {
+  if (error.message().contains("a purge has removed") && after > Revision(1)) {
+    const auto purged = scene_.Must(
+        "PurgedRevision", [](Db* db) { return db->PurgedRevision(); });
+    if (*purged > after) return run_.Trace("  refused: ", error);
+  }
+  CheckRefusal(error, selection, after);
+}
+
 void Reader::CheckRefusal(const Status& error, const Selection& selection,
                           const Moment& moment) {
   const bool is_of_times = error.reason() == Reason::kAmbiguousTime ||
@@ -385,7 +396,8 @@ void Reader::Diff(const Selection& selection, Revision from, Revision to) {
     return Listing{.gaps = diff.gaps()};
   });
   const Revision older = std::min(from, to);
-  if (!gaps.ok()) return CheckRefusal(gaps.status(), selection, older);
+  if (!gaps.ok())
+    return CheckRefusalToContinue(gaps.status(), selection, older);
   truth_.Age(run_.Now());
   for (const auto& [name, diff] : got) {
     for (const auto& [record, at] :

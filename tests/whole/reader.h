@@ -51,6 +51,10 @@ class Reader {
   // selected key at `revision`, and so to refuse the read with `error`.
   void CheckRefusal(const Status& error, const Selection& selection,
                     Revision revision);
+  // The same check for Changes and Diff, which may also refuse to continue
+  // across a purge.
+  void CheckRefusalToContinue(const Status& error, const Selection& selection,
+                              Revision after);
   // The same check for a read that names a time instead of a revision.
   void CheckRefusal(const Status& error, const Selection& selection,
                     const Moment& moment);

@@ -141,7 +141,8 @@ class Db(_core.Db, Reader):
 
         `by`, `user` and `deleted` select changes, and `reverse` begins with the newest. For the next `limit` changes,
         repeat the call with the result's next_page_token. With `skip_gaps`, each key's changes begin where its
-        history does; otherwise the loop raises CompactedError when it gets there.
+        history does; otherwise the loop raises CompactedError when it gets there. It also does so if it continues from
+        `after`, and a purge has removed later changes.
 
         Two options look at the part of a key after `prefix`. `component` selects the keys that have this name after a
         slash, and before another slash or the end. `skip_prefixes` leaves out the keys whose part begins with one of up
@@ -164,7 +165,7 @@ class Db(_core.Db, Reader):
 
         Revision 0 is the empty store for `since`, and the current revision for `until`. `rewritten` adds the keys
         that were written in between, but have the same value and lease. `skip_gaps` leaves out the keys whose past
-        is unknown.
+        is unknown; without it, a purge of changes since the earlier revision raises CompactedError.
         """
         since, until = to_span(since, until, "since")
         first, last = self._to_revision(since, "since", skip_gaps), self._to_revision(until, "until", skip_gaps)
@@ -428,7 +429,7 @@ class Db(_core.Db, Reader):
         return purge(self._handle, key, prefix, keys, prefixes, progress)
 
     def purged_revision(self) -> int:
-        """No purge has removed a later change. If changes() or diff() began before it, they may lack a delete."""
+        """No purge has removed a later change. Without skip_gaps, changes() and diff() cannot continue before it."""
         return self._run(lambda: integer(lib.strata_purged_revision, self._handle))
 
     # Maintenance
