@@ -12,6 +12,7 @@
 
 #include "base/memory.h"
 #include "base/shortage.h"
+#include "base/status.h"
 #include "db/call_kind.h"
 #include "strata/db.h"
 
@@ -220,16 +221,18 @@ class ForwardingDb : public KeylessForwardingDb<Wrapper, Base> {
   static Reader WrapReader(Reader reader) {
     return reader;
   }
-  // Likewise, gets each write of keys that has succeeded.
-  template <typename Request, typename Result>
-  void OnWritten(const Request& /*request*/, const Result& /*result*/) {}
+  // Likewise, may refuse a write of keys.
+  template <typename Request>
+  Status AdmitChange(const Request& /*request*/) {
+    return Status::Ok();
+  }
 
  private:
   template <typename Request, typename Body>
-  auto ForwardChange(const Request& request, const Body& body) {
-    auto result = this->ForwardWrite(body);
-    if (result.ok()) static_cast<Wrapper*>(this)->OnWritten(request, *result);
-    return result;
+  std::invoke_result_t<Body, Db&> ForwardChange(const Request& request,
+                                                const Body& body) {
+    RETURN_IF_ERROR(static_cast<Wrapper*>(this)->AdmitChange(request));
+    return this->ForwardWrite(body);
   }
 };
 

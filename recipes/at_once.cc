@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "db/author.h"
+#include "strata/transaction.h"
 #include "strata_client.h"
 
 namespace strata {
@@ -36,7 +37,11 @@ void TxnAtOnce(Db* db, const TxnRequest& request, Duration timeout,
                        done(std::move(result));
                      });
   }
-  StatusOr<TxnResult> result = db->Txn(request);
+  // A transaction's function may take a lock.
+  StatusOr<TxnResult> result = [&] {
+    const OutsideTransaction deliberate;
+    return db->Txn(request);
+  }();
   // A closed store's error is Unavailable, which callers would retry.
   if (!result.ok() && db->closed()) {
     return done(Status(Code::kCanceled, "the store is closed"));

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "recipes/testing/make_db.h"
+#include "strata/transaction.h"
 
 namespace strata {
 namespace {
@@ -164,6 +165,7 @@ TEST_F(TxnTest, AnUpdateMayLeaveItAndHasAnEnd) {
       db_.get(), "a",
       [&](std::optional<std::string_view> now) {
         ++calls;
+        const OutsideTransaction rival;
         EXPECT_TRUE(db_->Put("a", Next(now)).ok());  // a concurrent writer wins
         return "mine";
       },

@@ -10,6 +10,8 @@
 #include "db/guard/guard.h"
 #include "db/guard/readers.h"
 #include "db/txn/outside_writes.h"
+#include "db/txn_shape.h"
+#include "engine/txn_writes.h"
 #include "strata/db.h"
 
 namespace strata::api {
@@ -33,11 +35,18 @@ class GuardedDb : public ForwardingDb<GuardedDb<Base, Runner>, Base> {
   bool closed() const override { return guard_.closed(); }
 
   // For ForwardingDb.
-  template <typename Request, typename Result>
-  void OnWritten(const Request& request, const Result& result) {
-    if (current_attempt != 0) [[unlikely]] {
-      NoteOutsideWrite(this, request, result);
+  template <typename Request>
+  Status AdmitChange(const Request& request) {
+    if (current_attempt == 0) [[likely]] {
+      return Status::Ok();
     }
+    if constexpr (std::is_same_v<Request, TxnRequest>) {
+      // The store refuses a malformed one.
+      if (!Contain([&] { return CheckTxnShape(request); }).ok() ||
+          !engine::HasWrite(request))
+        return Status::Ok();
+    }
+    return RefuseOutsideWrite(this);
   }
   template <typename Body>
   std::invoke_result_t<Body, Base&> Forward(CallKind kind,

@@ -345,23 +345,4 @@ Footprint Attempt::FootprintUnder(const std::string& prefix) const {
   return keys;
 }
 
-std::optional<std::string> Attempt::ChangedBy(
-    const std::vector<OutsideWrite>& writes, const std::string& prefix) const {
-  for (const OutsideWrite& write : writes) {
-    const std::string& first = std::max(write.keys.begin, prefix);
-    if (write.revision <= revision_ || !first.starts_with(prefix) ||
-        !write.keys.Contains(first)) {
-      continue;
-    }
-    std::string key = first.substr(prefix.size());
-    if (!write.is_delete && read_ranges_.Contains(key)) return key;
-    for (auto read = read_keys_.lower_bound(key);
-         read != read_keys_.end() && write.keys.Contains(prefix + read->first);
-         ++read) {
-      if (!write.is_delete || read->second != Revision()) return read->first;
-    }
-  }
-  return std::nullopt;
-}
-
 }  // namespace strata::api

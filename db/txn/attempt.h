@@ -14,7 +14,6 @@
 #include "db/key_intervals.h"
 #include "db/txn/footprint.h"
 #include "db/txn/lock_spans.h"
-#include "db/txn/outside_writes.h"
 #include "strata/transaction.h"
 
 namespace strata::api {
@@ -70,9 +69,6 @@ class Attempt {
   std::vector<Compare> Requirements() const;
   // In the keys of the store in which this one's have `prefix`.
   Footprint FootprintUnder(const std::string& prefix) const;
-  // A key that was read, and that one of `writes` to that store has changed.
-  std::optional<std::string> ChangedBy(const std::vector<OutsideWrite>& writes,
-                                       const std::string& prefix) const;
 
  private:
   struct Write {

@@ -136,7 +136,6 @@ class RetryingTransaction : public Transaction {
 
   StatusOr<Outcome> Step();
   StatusOr<Outcome> TryCommit();
-  StatusOr<Outcome> OnConflict();
   StatusOr<Outcome> Retry();
 
   Db* const db_;
@@ -152,11 +151,8 @@ class RetryingTransaction : public Transaction {
   std::optional<Attempt> attempt_;
   uint64_t attempt_id_ = 0;
   Footprint keys_;
-  // A key that the attempt has read, and its function has changed outside it.
-  std::optional<std::string> own_write_;
-  int own_conflicts_ = 0;  // in a row
-  int attempts_ = 0;       // that have ended
-  Time began_{};           // the attempt
+  int attempts_ = 0;  // that have ended
+  Time began_{};      // the attempt
   Duration patience_ = kPatienceMin;
   bool hold_ = false;  // a compaction has overtaken an attempt
 };
@@ -193,8 +189,7 @@ StatusOr<Transaction::Outcome> RetryingTransaction::Step() {
   }
   patience_ = std::clamp(2 * (queue_->Now() - began_), kPatienceMin,
                          Duration(kTurnMax));
-  own_write_ =
-      attempt_->ChangedBy(queue_->attempts().Close(attempt_id_), prefix_);
+  queue_->attempts().Close(attempt_id_);
   keys_ = attempt_->FootprintUnder(prefix_);
   queue_->Enter(&place_, keys_, patience_);
   phase_ = Phase::kCommitting;
@@ -209,9 +204,10 @@ StatusOr<Transaction::Outcome> RetryingTransaction::TryCommit() {
   // priority, or because it runs inside that one's function.
   const bool may_wait =
       !priority_.held() &&
-      (current_attempt == 0 || !queue_->attempts().HasTurn(current_attempt));
+      (current_attempt == 0 ||
+       !queue_->attempts().HasTurn(current_attempt & ~kOutsideBit));
   if (may_wait && turn.pause > Duration()) return Waiting(turn.pause);
-  if (turn.stale) return OnConflict();
+  if (turn.stale) return Retry();
   if (may_wait) {
     const Duration pause = priority_.Yield(keys_);
     if (pause > Duration()) return Waiting(pause);
@@ -225,21 +221,7 @@ StatusOr<Transaction::Outcome> RetryingTransaction::TryCommit() {
   }
   losses_.Add(began_);
   if (priority_.held() && losses_.PriorityIsUseless()) priority_.Release();
-  return OnConflict();
-}
-
-// Once may be intended, as when the function creates something that is missing.
-StatusOr<Transaction::Outcome> RetryingTransaction::OnConflict() {
-  own_conflicts_ = own_write_.has_value() ? own_conflicts_ + 1 : 0;
-  if (own_conflicts_ < 2) return Retry();
-  return Status(Code::kAborted,
-                "the transaction's own function changed " +
-                    QuotedShort(*own_write_) +
-                    " outside the transaction, which had read it, in two "
-                    "attempts in a row; those writes were applied, and the "
-                    "transaction's were not. Write through the transaction; "
-                    "for a mapping, use within(txn)")
-      .WithReason(Reason::kOwnWrite);
+  return Retry();
 }
 
 StatusOr<Transaction::Outcome> RetryingTransaction::Retry() {
@@ -285,6 +267,14 @@ StatusOr<RevertResult> Transaction::Revert(const RevertOptions& /*options*/) {
 
 uint64_t Transaction::SetCurrentAttempt(uint64_t attempt) {
   return std::exchange(api::current_attempt, attempt);
+}
+
+OutsideTransaction::OutsideTransaction()
+    : outer_(Transaction::SetCurrentAttempt(api::current_attempt |
+                                            api::kOutsideBit)) {}
+
+OutsideTransaction::~OutsideTransaction() {
+  Transaction::SetCurrentAttempt(outer_);
 }
 
 StatusOr<int64_t> Transaction::Increment(std::string_view key, int64_t delta,

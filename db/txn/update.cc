@@ -5,7 +5,6 @@
 #include "base/shortage.h"
 #include "base/status.h"
 #include "db/txn/attempt.h"
-#include "db/txn/outside_writes.h"
 #include "strata/db.h"
 #include "strata/transaction.h"
 
@@ -19,12 +18,6 @@ StatusOr<Revision> Db::Update(std::string_view key, const Edit& edit,
   if (attempts_max < 1) return api::TooManyConflicts(attempts_max);
   std::optional<Revision> unchanged;
   const auto body = [&](Transaction& txn) -> Status {
-    // Within an attempt's scope, writes that `edit` makes directly through the
-    // Db are recorded, to detect a transaction that conflicts with itself. A
-    // caller that sets `attempts_max` gets all its attempts, whoever causes the
-    // conflicts, so the scope is then 0, which records nothing.
-    const api::AttemptScope scope(
-        attempts_max == kUpdateAttemptsMax ? txn.attempt() : 0);
     ASSIGN_OR_RETURN(const std::optional<Record> now, txn.Get(key));
     const std::optional<std::string> value =
         now ? edit((*now)->value) : edit(std::nullopt);

@@ -388,9 +388,10 @@ const strata_error* strata_transaction_increment(strata_transaction* txn,
 const strata_error* strata_transaction_clear(strata_transaction* txn,
                                              strata_bytes prefix);
 // Optional: pass the open attempt to strata_set_attempt on each thread that
-// works for it, and afterwards the previous one, which that returns. If such a
-// thread's write outside the transaction causes a second conflict in a row, the
-// commit returns STRATA_ABORTED with the reason "own_write".
+// works for it, and afterwards the previous one, which that returns. Such a
+// thread's write past the transaction then fails with the reason "own_write".
+// For a deliberate one, set `attempt | STRATA_OUTSIDE_TRANSACTION` meanwhile.
+#define STRATA_OUTSIDE_TRANSACTION ((uint64_t)1 << 63)
 const strata_error* strata_transaction_attempt(strata_transaction* txn,
                                                uint64_t* attempt);
 uint64_t strata_set_attempt(uint64_t attempt);

@@ -114,7 +114,8 @@ class Transaction {
   // Identifies the open attempt within the process.
   virtual uint64_t attempt() const { return 0; }
   // Declares that this thread now runs the function of `attempt` (0: of none),
-  // which enables Reason::kOwnWrite. Returns the previous one.
+  // so that its writes through the Db are refused as in Transact. Returns the
+  // previous one.
   static uint64_t SetCurrentAttempt(uint64_t attempt);
 };
 
@@ -123,11 +124,26 @@ class Transaction {
 // after `attempts_max` conflicts. After Unavailable or DeadlineExceeded the
 // writes may have been applied, once, as for any write.
 //
-// A write of `body` through `db` is not part of the transaction. If that causes
-// a second conflict in a row, the error is Aborted with Reason::kOwnWrite.
+// A write of keys that `body` makes through `db` would not be part of the
+// transaction, and fails with FailedPrecondition and Reason::kOwnWrite. Locks,
+// leases, other stores and other threads are not affected.
 StatusOr<Revision> Transact(Db* db,
                             const std::function<Status(Transaction&)>& body,
                             const TransactionOptions& options = {});
+
+// While it exists, a transaction's function may write through the Db on this
+// thread. Such a write, a log line for example, is made in each attempt, and
+// stays if the transaction fails.
+class OutsideTransaction {
+ public:
+  OutsideTransaction();
+  ~OutsideTransaction();
+  OutsideTransaction(const OutsideTransaction&) = delete;
+  OutsideTransaction& operator=(const OutsideTransaction&) = delete;
+
+ private:
+  const uint64_t outer_;
+};
 
 }  // namespace strata
 

@@ -105,7 +105,10 @@ TEST_P(LockEndTest, ADeleteKeepsALockThatIsTakenBeforeItsCommit) {
     const auto body = [&](Transaction& txn) {
       txn.Put("c/own", "");
       EXPECT_EQ(txn.DeleteExceptLocks({"a", "z"}), Status::Ok());
-      Put("b", "data is no conflict");
+      {
+        const OutsideTransaction rival;
+        Put("b", "data is no conflict");
+      }
       return attempts++ == 0 ? lock->Lock() : Status::Ok();
     };
     EXPECT_EQ(Transact(db_, body).status(), Status::Ok());

@@ -168,6 +168,7 @@ TEST_P(RevertTest, IsPartOfATransaction) {
   Status end = NotFoundError("changed my mind");
   const auto body = [&](Transaction& txn) -> Status {
     RETURN_IF_ERROR(txn.Increment("reverts", 1).status());
+    const OutsideTransaction rival;
     if (mistake == Revision()) mistake = Put("a", "2");  // after its first read
     RETURN_IF_ERROR(txn.Revert({.revision = mistake}).status());
     EXPECT_EQ(Text(txn.Get("a")), "a=1");

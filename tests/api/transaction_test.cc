@@ -62,6 +62,7 @@ class TransactionTest : public ApiTest {
     const auto body = [&](Transaction& txn) {
       RETURN_IF_ERROR(read.range.single() ? txn.Get(read.range.key).status()
                                           : txn.Range(read).status());
+      const OutsideTransaction rival;
       if (attempts++ == 0) interfere();
       txn.Put("z", "written");
       return Status::Ok();
@@ -129,6 +130,7 @@ TEST_P(TransactionTest, ReadsOneRevisionAlsoAcrossACompaction) {
   const auto body = [&](Transaction& txn) {
     RETURN_IF_ERROR(txn.Get("c").status());
     if (attempts++ == 0) {
+      const OutsideTransaction rival;
       const Revision last = Put("b", compact ? "newest" : "new");
       if (compact) RETURN_IF_ERROR(db_->Compact(last));
     }
@@ -205,36 +207,48 @@ TEST_P(TransactionTest, NamesTheLockOfAnotherStore) {
   EXPECT_NE(error.message().find("another store"), std::string::npos) << error;
 }
 
-TEST_P(TransactionTest, StopsAFunctionThatConflictsWithItself) {
+TEST_P(TransactionTest, RefusesAWritePastTheTransaction) {
   // The store cannot tell that a program's own subclass wraps it.
   if (GetParam() == Access::kWrapped) return;
-  const auto run = [&](const std::function<void(int)>& outside) {
-    for (const char* key : {"b", "c1", "c2"}) Put(key, "0");
-    int attempts = 0;
-    const auto body = [&](Transaction& txn) {
-      Put("b", "0");  // before the first read, so it causes no conflict
-      RETURN_IF_ERROR(txn.Increment("b", 1).status());
-      RETURN_IF_ERROR(txn.Range({.range = {"c", "d"}}).status());
-      if (++attempts < 5) outside(attempts);
-      return Status::Ok();
-    };
-    const Reason reason = Transact(db_, body).status().reason();
-    return std::pair(reason, attempts);
+  const Revision before = Put("b", "0");
+  TxnRequest put;
+  put.failure.emplace_back(PutRequest{.key = "c"});
+  const auto body = [&](Transaction& txn) {
+    for (const Status& status :
+         {db_->Put("c", "").status(), db_->Delete("b").status(),
+          db_->Write(WriteBatch().Put("c", "")).status(),
+          db_->Txn(put).status(), db_->Increment("b").status(),
+          db_->By("ann")->Put("c", "").status(),
+          Prefixed(db_, "c")->Put("c", "").status(),
+          db_->Revert(before).status()}) {
+      EXPECT_EQ(status.reason(), Reason::kOwnWrite) << status;
+    }
+    return txn.Increment("b", 1).status();
   };
-  const std::pair stopped(Reason::kOwnWrite, 2), passed(Reason::kNone, 5);
-  EXPECT_EQ(run([&](int) { Put("b", "1"); }), stopped);
-  EXPECT_EQ(run([&](int) { EXPECT_TRUE(db_->Increment("b").ok()); }), stopped);
-  EXPECT_EQ(run([&](int i) { Delete("c" + std::to_string(i)); }), stopped);
-  const auto batch = [&](int i) {
-    EXPECT_TRUE(db_->Write(WriteBatch().Put("c" + Key(i), "")).ok());
+  EXPECT_EQ(Transact(db_, body).value(), before + 1);
+  EXPECT_EQ(Stored(), "b=1 ");
+}
+
+TEST_P(TransactionTest, AFunctionMayReadLockAndWriteDeliberately) {
+  DbOptions options;
+  options.in_memory = true;
+  const auto other = Db::Open("", options).value();
+  SessionKeeper keeper;
+  const auto session = Session::Open(db_, &keeper).value();
+  const auto body = [&](Transaction& txn) {
+    txn.Put("b", "lost");
+    RETURN_IF_ERROR(db_->Txn(TxnRequest()).status());
+    RETURN_IF_ERROR(other->Put("c", "").status());
+    NamedLock lock(*session, "LOCK");
+    RETURN_IF_ERROR(lock.Lock());
+    RETURN_IF_ERROR(lock.Unlock());
+    std::thread([&] { Put("c", "thread"); }).join();
+    const OutsideTransaction deliberate;
+    RETURN_IF_ERROR(db_->Increment("log").status());
+    return NotFoundError("own");
   };
-  EXPECT_EQ(run(batch), stopped);
-  const auto rival = [&](int) {
-    EXPECT_TRUE(db_->Write(WriteBatch().Put("log", "").Delete("cx")).ok());
-    std::thread([&] { Put("b", "1"); }).join();
-  };
-  EXPECT_EQ(run(rival), passed);
-  EXPECT_EQ(run([&](int i) { i % 2 == 0 ? rival(i) : batch(i); }), passed);
+  EXPECT_EQ(Transact(db_, body).status(), NotFoundError("own"));
+  EXPECT_EQ(Stored(), "c=thread log=1 ");
 }
 
 TEST(TransactionLimitTest, ADeletedRangeCountsAsOneWrite) {
@@ -355,6 +369,7 @@ class Bank {
     const auto body = [&](Transaction& txn) {
       entry = {};
       RETURN_IF_ERROR(Decide(&txn, random, &entry));
+      const OutsideTransaction rival;
       if (std::exchange(interfere, false)) RunOne(db, random, false);
       for (const auto& [key, value] : entry.writes) {
         value.empty() ? txn.Delete(key) : txn.Put(key, value);

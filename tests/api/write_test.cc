@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "strata/transaction.h"
 #include "strata/write_batch.h"
 #include "tests/api/stores.h"
 
@@ -130,6 +131,7 @@ TEST_P(WriteTest, UpdateKeepsTheLeaseAndCanDeclineOrGiveUp) {
 
   int calls = 0;
   const auto overtaken = [&](auto) {
+    const OutsideTransaction rival;
     Put("n", std::to_string(++calls));
     return "lost";
   };

@@ -47,16 +47,17 @@ static void own_writes(strata_db* db) {
   uint64_t attempt;
   OK(strata_transaction_new(db, 0, &txn));
   INVALID(strata_transaction_attempt(txn, NULL));
-  for (int i = 0; i < 2; ++i) {
-    OK(strata_transaction_attempt(txn, &attempt));
-    EXPECT(strata_set_attempt(attempt) == 0);
-    OK(strata_transaction_clear(txn, B("old/")));
-    OK(strata_transaction_increment(txn, B("a"), 1, 0, NULL));
-    OK(strata_put(db, B("a"), B("1")));
-    EXPECT(strata_set_attempt(0) == attempt);
-    if (i == 0) OK(strata_transaction_commit(txn, -1, &commit));
-  }
-  FAILS(STRATA_ABORTED, strata_transaction_commit(txn, -1, &commit));
+  OK(strata_transaction_attempt(txn, &attempt));
+  EXPECT(strata_set_attempt(attempt) == 0);
+  OK(strata_transaction_clear(txn, B("old/")));
+  OK(strata_transaction_increment(txn, B("a"), 1, 0, NULL));
+  FAILS(STRATA_FAILED_PRECONDITION, strata_put(db, B("a"), B("1")));
+  EXPECT(strata_set_attempt(attempt | STRATA_OUTSIDE_TRANSACTION) == attempt);
+  OK(strata_put(db, B("log"), B("1")));
+  // The commit is no write past the transaction.
+  strata_set_attempt(attempt);
+  OK(strata_transaction_commit(txn, -1, &commit));
+  EXPECT(commit.state == STRATA_COMMITTED && strata_set_attempt(0) == attempt);
   strata_free(txn);
 }
 

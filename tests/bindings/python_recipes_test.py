@@ -51,7 +51,8 @@ class AnyStore:
         def finish(txn):
             seen.append([job.value for job in txn.range(prefix=b"job/")])
             if len(seen) == 1:
-                db.put(b"job/3", b"c")
+                with strata.outside_transaction():
+                    db.put(b"job/3", b"c")
             txn.delete(prefix=b"job/")
             txn.put(b"job/next", b"".join(seen[-1]))
             self.assertNotIn(b"job/1", txn)
@@ -211,14 +212,45 @@ class AnyStore:
 
         self.run_async(test)
 
-    def test_a_forgotten_within_is_named(self):
+    def test_a_forgotten_within_is_refused(self):
         db = self.open()
         money = db.mapping("money/")
-        for forgetful in [lambda: money.set("ann", money["ann"] - 1), lambda: money.increment("ann", -1)]:
-            money["ann"] = 100
-            with self.assertRaisesRegex(strata.AbortedError, "money/ann.*within") as caught:
-                db.transact(lambda txn: (money.within(txn).set("bob", money.within(txn)["ann"]), forgetful()))
-            self.assertEqual(("own_write", {"ann": 98}), (caught.exception.reason, dict(money)))
+        money["ann"] = 100
+        for forgetful in [lambda: money.set("ann", money["ann"] - 1), lambda: money.increment("ann", -1),
+                          lambda: money.pop("ann"), lambda: money.update(ann=1), lambda: db.delete(b"money/ann"),
+                          lambda: db.by("bob").put(b"money/ann", b"1"), lambda: db.load({b"money/ann": b"1"})]:
+            with self.assertRaisesRegex(strata.FailedPreconditionError, "within.*outside_transaction") as caught:
+                db.transact(lambda txn: (money.within(txn).set("bob", 1), forgetful()))
+            self.assertEqual(("own_write", {"ann": 100}), (caught.exception.reason, dict(money)))
+
+    def test_a_function_may_lock_and_write_deliberately(self):
+        db = self.open()
+
+        def fail(txn):
+            txn.put(b"lost", b"")
+            with db.lock("l", **LONG), strata.open(in_memory=True) as other:
+                other.put(b"k", b"")
+            with strata.outside_transaction():
+                db.increment(b"log")
+            self.assertRaises(strata.FailedPreconditionError, db.put, b"late", b"")
+            raise KeyError
+
+        async def test(own):
+            async def function(txn):
+                async with own.lock("l", **LONG):
+                    with strata.outside_transaction():
+                        await own.increment(b"log")
+                raise KeyError
+
+            with self.assertRaises(KeyError):
+                await own.transact(function)
+            self.assertEqual([(b"log", b"2")], [each[:2] for each in await own.range()])
+
+        self.assertRaises(KeyError, db.transact, fail)
+        self.assertEqual([b"log"], [record.key for record in db.iterator()])
+        self.root.close()
+        self.run_async(test)
+
 
     def test_only_a_task_of_the_function_counts_as_its_own(self):
         async def test(db):
@@ -241,9 +273,9 @@ class AnyStore:
 
             task = asyncio.create_task(rival())
             await db.transact(unlucky)
-            with self.assertRaisesRegex(strata.AbortedError, "own function"):
+            with self.assertRaisesRegex(strata.FailedPreconditionError, "past the transaction"):
                 await db.update(b"n", forgetful)
-            self.assertEqual(b"100", (await db.get(b"n")).value)
+            self.assertEqual(b"1", (await db.get(b"n")).value)
 
         self.run_async(test)
 
@@ -441,10 +473,10 @@ class OneStoreTest(stores.Case):
                     db.put(b"n", b"0")
             try:
                 db.transact(unlucky)
-            except strata.AbortedError as error:
+            except strata.FailedPreconditionError as error:
                 print(error.reason, len(calls))
             """
-        self.assertEqual("own_write 5\n", subprocess.check_output(
+        self.assertEqual("own_write 4\n", subprocess.check_output(
             [sys.executable, "-B", "-c", program], env={"PYTHONPATH": stores.PACKAGE_PATH}, text=True))
 
     def test_a_canceled_popitem_puts_its_item_back(self):
@@ -487,7 +519,8 @@ class OneStoreTest(stores.Case):
     def test_a_compaction_does_not_fail_a_transaction(self):
         def read(txn):
             txn.get(b"a")
-            self.db.compact(self.db.put(b"b", b"v").revision)
+            with strata.outside_transaction():
+                self.db.compact(self.db.put(b"b", b"v").revision)
             return txn.get(b"b").value
 
         self.assertEqual(b"v", self.db.transact(read, attempts=2))

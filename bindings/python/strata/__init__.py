@@ -10,6 +10,7 @@ import importlib as _importlib
 import typing as _typing
 
 from . import _native
+from ._attempts import outside_transaction
 from ._batch import Batch
 from ._db import Db
 from ._erase import EraseProgress, EraseResult, Remnant
@@ -40,7 +41,7 @@ __all__ = [
     "open", "member", "connect", "restore", "Db", "Member", "View", "Iterator", "Changes", "Watch", "Batch", "Lease",
     "Leadership", "MemberInfo", "ArchiveStatus", "EraseProgress", "EraseResult", "Remnant",
     "Diff", "KeyDiff", "RecordWithDeadline", "KeepRule", "HistoryGap", "UndoChange", "UndoResult",
-    "RevertConflict", "RevertResult",
+    "RevertConflict", "RevertResult", "outside_transaction",
     "Transaction", "Mapping", "FrozenMapping", "Codec", "ItemChange", "ItemChanges", "Lock", "Election", "Leader",
     "repair", "RepairProgress", "RepairReport",
     "Compare", "Operation", "Put", "Delete", "Range", "Txn",

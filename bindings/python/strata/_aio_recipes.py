@@ -102,7 +102,7 @@ class Transaction:
 
 
 async def transact(db: "Db", function: Callable[[Transaction], Awaitable[T]], attempts: int,
-                   stop_at_own_writes: bool = True, undo: Callable[[T, int], object] | None = None) -> tuple[T, int]:
+                   undo: Callable[[T, int], object] | None = None) -> tuple[T, int]:
     """Like _transaction.transact. `undo` gets both results if the task is canceled, but the commit succeeds."""
     txn, turn = _transaction.Transaction(db._blocking, attempts), None
     result: T
@@ -121,7 +121,7 @@ async def transact(db: "Db", function: Callable[[Transaction], Awaitable[T]], at
     try:
         while True:
             attempt, outer = txn._begin_attempt(), _attempts.current.get()
-            _attempts.current.set(attempt if stop_at_own_writes else 0)
+            _attempts.current.set(attempt)
             try:
                 called = function(Transaction(txn, db))
                 # A function that only writes has nothing to await.

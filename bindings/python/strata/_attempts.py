@@ -1,4 +1,4 @@
-"""Tells the library which transaction's function makes a call, so that it can name a write outside the transaction.
+"""Tells the library which transaction's function makes a call, so that it can refuse a write past the transaction.
 
 The library knows only threads. A function may also span tasks and workers, and share its thread with greenlets.
 """
@@ -11,6 +11,8 @@ from typing import Any, TypeVar
 from ._native import lib
 
 T = TypeVar("T")
+
+OUTSIDE = 2**63  # STRATA_OUTSIDE_TRANSACTION
 
 current = contextvars.ContextVar("strata_attempt", default=0)
 
@@ -59,3 +61,21 @@ def carried(call: Callable[[], T]) -> Callable[[], T]:
     """Returns a call that another thread can run on behalf of this caller."""
     attempt = current.get()
     return (lambda: run_as(attempt, call)) if attempt else call
+
+
+@contextlib.contextmanager
+def outside_transaction() -> Iterator[None]:
+    """Lets a transaction's function write through the Db, also under asyncio.
+
+    Such a write, a log line for example, is made in each attempt, and stays if the transaction fails.
+    """
+    outer = current.get()
+    current.set(outer | OUTSIDE)
+    # Under asyncio the library does not know the attempt on this thread, which other tasks share.
+    native = lib.strata_set_attempt(0)
+    try:
+        lib.strata_set_attempt(native and native | OUTSIDE)
+        yield
+    finally:
+        current.set(outer)
+        lib.strata_set_attempt(native)

@@ -255,8 +255,8 @@ class Db(_core.Db, Reader):
         """Runs function(txn) as one serializable transaction, and returns its result.
 
         If another writer changes what it has read, it is called again, so it should have no side effects. If it raises
-        an exception, nothing is written. Raises AbortedError after `attempts` conflicts, or after two in a row that
-        the function has caused by writing outside `txn`.
+        an exception, nothing is written. Raises AbortedError after `attempts` conflicts. A write of the function
+        through the Db, and not through `txn`, raises FailedPreconditionError; see outside_transaction().
         """
         return transact(self, function, attempts)[0]
 
@@ -269,7 +269,7 @@ class Db(_core.Db, Reader):
         """Stores edit(current value), and starts again if another writer changed the key.
 
         `edit` gets None for a missing key, and returns None to change nothing. The key keeps its lease and deadline.
-        Returns its mod_revision, or raises AbortedError after `attempts` conflicts.
+        Returns the revision of the write, or None without one. Raises AbortedError after `attempts` conflicts.
         """
         def replace(txn: Transaction) -> int | None:
             current = txn.get(key)

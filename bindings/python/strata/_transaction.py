@@ -112,7 +112,7 @@ class Transaction(Resource):
 
     def _atomically(self, call: Callable[[], T]) -> T:
         with self._mutex:
-            if _attempts.current.get() in self._past_attempts:
+            if (_attempts.current.get() & ~_attempts.OUTSIDE) in self._past_attempts:
                 raise errors.ClosedError("the transaction's function has returned; await its tasks before that")
             return call()
 
@@ -169,15 +169,14 @@ def refuse_coroutine(result: T) -> T:
     return result
 
 
-def transact(store: "Db", function: Callable[[Transaction], T], attempts: int,
-             stop_at_own_writes: bool = True) -> tuple[T, int]:
+def transact(store: "Db", function: Callable[[Transaction], T], attempts: int) -> tuple[T, int]:
     """Returns the function's last result, and the revision of the commit."""
     txn = Transaction(store, attempts)
     try:
         while True:
             attempt = txn._begin_attempt()
             try:
-                result = _attempts.run_as(attempt if stop_at_own_writes else 0, lambda: function(txn))
+                result = _attempts.run_as(attempt, lambda: function(txn))
             except Exception:
                 if not txn._outdated:
                     raise
