@@ -177,9 +177,14 @@ class AnyStore:
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             list(pool.map(lambda _: self.db.update(b"n", lambda old: b"%d" % (int(old or 0) + 1)), range(24)))
         self.assertEqual(b"24", self.db.get(b"n").value)
-        self.assertEqual(self.db.revision(), self.db.update(b"n", lambda old: None))
-        with self.assertRaises(strata.AbortedError):
-            self.db.update(b"n", lambda old: self.db.put(b"n", b"conflict") and b"lost", attempts=2)
+        self.assertIsNone(self.db.update(b"n", lambda old: None))
+
+        def overtaken(_):
+            with strata.outside_transaction():
+                self.db.put(b"n", b"conflict")
+            return b"lost"
+
+        self.assertRaises(strata.AbortedError, self.db.update, b"n", overtaken, attempts=2)
 
     def test_watches(self):
         with self.db.watch(prefix=b"w", previous=True) as watch, self.db.watch(b"w", puts=False) as deletes:

@@ -251,6 +251,19 @@ class AnyStore:
         self.root.close()
         self.run_async(test)
 
+    def test_a_write_that_changes_nothing_has_no_revision(self):
+        db = self.open()
+        other = db.put(b"invoice", b"paid").revision
+        absent = [strata.Compare(b"invoice", "version", "==", 0)]
+        idle = [db.delete(b"draft").revision, db.write(strata.Batch().delete(b"draft")),
+                db.update(b"invoice", lambda old: None), db.txn(absent, [strata.Put(b"invoice", b"")]).revision,
+                db.execute(strata.Txn(then=[strata.Txn(then=[strata.Delete(b"draft")])])).revision]
+        self.assertEqual([None] * 5, idle)
+        self.assertRaises((TypeError, ValueError), db.revert, None)
+        self.assertEqual(other, db.txn(absent, [strata.Range(b"invoice")]).revision)
+        self.assertEqual([other + 1, other + 2, other + 3, other + 4],
+                         [db.write(strata.Batch().put(b"draft", b"")), db.update(b"draft", lambda old: b"x"),
+                          db.txn(then=[strata.Put(b"draft", b"")]).revision, db.delete(b"draft").revision])
 
     def test_only_a_task_of_the_function_counts_as_its_own(self):
         async def test(db):

@@ -206,7 +206,6 @@ class Db(_Reader):
     put = _coroutine(_db.Db.put, _WRITE)
     delete = _coroutine(_db.Db.delete, _WRITE)
     write = _coroutine(_db.Db.write, _WRITE)
-    _write_batch = _coroutine(_db.Db._write_batch, _WRITE)
     revert = _coroutine(_db.Db.revert, _WRITE)
     undo = void_if_canceled(_coroutine(_db.Db.undo, _WRITE))
     compact = _coroutine(_db.Db.compact, _WRITE)
@@ -263,7 +262,7 @@ class Db(_Reader):
         """A batch that is written at the end of the `async with` block, unless the block raises."""
         batch = Batch()
         yield batch
-        batch.revision = await self._write_batch(batch, sync, lib.STRATA_OWN_REVISION) or None
+        batch.revision = await self.write(batch, sync=sync)
 
     async def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: Size = 0) -> int:
         """Like strata.Db.load. `pairs` is read on the event loop, and may be asynchronous."""
@@ -300,11 +299,11 @@ class Db(_Reader):
         return result, last._blocking._revision
 
     async def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None | Awaitable[Bytes | None]], *,
-                     attempts: int = ATTEMPTS) -> int:
+                     attempts: int = ATTEMPTS) -> int | None:
         """Like strata.Db.update. `edit` runs on the event loop, and may be a coroutine function."""
         name = to_bytes(key, "key")
 
-        async def replace(txn: Transaction) -> int | None:
+        async def replace(txn: Transaction) -> bool:
             current = await txn.get(name)
             edited = edit(current.value if current else None)
             value = await edited if inspect.isawaitable(edited) else edited
@@ -314,8 +313,8 @@ class Db(_Reader):
         # An update inside `edit` has another attempt, and so does not wait for its caller.
         turns = asyncio.get_running_loop(), name, _attempts.current.get()
         async with self._updating.setdefault(turns, asyncio.Lock()):
-            unchanged, written = await transact(self, replace, update_attempts(attempts), attempts == ATTEMPTS)
-        return written if unchanged is None else unchanged
+            changed, revision = await transact(self, replace, update_attempts(attempts))
+        return revision if changed else None
 
     async def increment(self, key: Bytes, by: int = 1, *, ttl: Duration | None = None) -> int:
         """Like strata.Db.increment."""

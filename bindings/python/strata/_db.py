@@ -22,7 +22,7 @@ from ._mapping import Codec, Mapping
 from ._native import (Bytes, Path, Timeout, c_bytes, c_string, check, ffi, from_c_error, integer, lib, owned,
                       to_bytes, to_int, to_milliseconds)
 from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
-from ._responses import to_changes, to_record_with_deadline
+from ._responses import has_changed, to_changes, to_record_with_deadline
 from ._results import ArchiveStatus, Change, DeleteResult, Record, RecordWithDeadline, Response, Stats, TxnResult
 from ._times import Moment, from_microseconds, is_moment, past_microseconds, span_begin, to_microseconds, to_span
 from ._transaction import ATTEMPTS, Transaction, put_edited, refuse_coroutine, transact, update_attempts
@@ -202,28 +202,26 @@ class Db(_core.Db, Reader):
 
     def delete(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
                end: Bytes | None = None, previous: bool = False) -> DeleteResult:
-        """Deletes a key or a range."""
+        """Deletes a key or a range. If there is no such key, the result's revision is None."""
         return cast(DeleteResult, self._execute(Delete(key, prefix=prefix, begin=begin, end=end, previous=previous)))
 
-    def write(self, batch: Batch, *, sync: bool | None = None) -> int:
-        """Applies a batch atomically, and returns the revision.
+    def write(self, batch: Batch, *, sync: bool | None = None) -> int | None:
+        """Applies a batch atomically, and returns its revision; None if it changed nothing.
 
         `sync` overrides the option `durability`: whether this call waits for the disk. A cluster ignores it.
         """
-        return self._write_batch(batch, sync, 0)
-
-    def _write_batch(self, batch: Batch, sync: bool | None, flags: int) -> int:
         if not isinstance(batch, Batch):
             raise TypeError(f"batch must be a strata.Batch, not {type(batch).__name__}")
-        operations, flags = batch._handle, flags if sync is None else flags | to_flags(sync=sync, no_sync=not sync)
-        return self._run(lambda: integer(lib.strata_write, self._handle, operations, flags))
+        operations = batch._handle
+        flags = lib.STRATA_OWN_REVISION | (0 if sync is None else to_flags(sync=sync, no_sync=not sync))
+        return self._run(lambda: integer(lib.strata_write, self._handle, operations, flags)) or None
 
     @contextlib.contextmanager
     def batch(self, *, sync: bool | None = None) -> Generator[Batch, None, None]:
         """A batch that is written at the end of the `with` block, unless the block raises. See Batch.revision."""
         batch = Batch()
         yield batch
-        batch.revision = self._write_batch(batch, sync, lib.STRATA_OWN_REVISION) or None
+        batch.revision = self.write(batch, sync=sync)
 
     def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: Size = 0) -> int:
         """Puts a dict, pairs or an iterator's records in bounded memory, syncs once, and returns the revision.
@@ -243,13 +241,19 @@ class Db(_core.Db, Reader):
     def txn(self, when: Iterable[Compare] = (), then: Iterable[Operation] = (),
             otherwise: Iterable[Operation] = ()) -> TxnResult:
         """Atomically runs `then` if every compare in `when` holds, and `otherwise` if not."""
-        return cast(TxnResult, self._execute(Txn(when, then, otherwise)))
+        return self._execute_txn(Txn(when, then, otherwise))
 
     def execute(self, operation: Operation) -> Response:
         """Runs one Put, Delete, Range or Txn, with any of its options."""
         if not isinstance(operation, Operation):
             raise TypeError(f"operation must be a Put, Delete, Range or Txn, not {type(operation).__name__}")
-        return self._execute(operation)
+        return self._execute_txn(operation) if isinstance(operation, Txn) else self._execute(operation)
+
+    def _execute_txn(self, txn: Txn) -> TxnResult:
+        result = cast(TxnResult, self._execute(txn))
+        if has_changed(result) or not txn._has_write():
+            return result
+        return TxnResult(None, result.succeeded, result.responses)  # the store's revision is another writer's
 
     def transact(self, function: Callable[[Transaction], T], *, attempts: int = ATTEMPTS) -> T:
         """Runs function(txn) as one serializable transaction, and returns its result.
@@ -265,18 +269,19 @@ class Db(_core.Db, Reader):
         (result, txn), _ = transact(self, lambda txn: (refuse_coroutine(function(txn)), txn), attempts)
         return result, txn._revision
 
-    def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None], *, attempts: int = ATTEMPTS) -> int:
+    def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None], *,
+               attempts: int = ATTEMPTS) -> int | None:
         """Stores edit(current value), and starts again if another writer changed the key.
 
         `edit` gets None for a missing key, and returns None to change nothing. The key keeps its lease and deadline.
         Returns the revision of the write, or None without one. Raises AbortedError after `attempts` conflicts.
         """
-        def replace(txn: Transaction) -> int | None:
+        def replace(txn: Transaction) -> bool:
             current = txn.get(key)
             return put_edited(txn, key, current, edit(current.value if current else None))
 
-        unchanged, written = transact(self, replace, update_attempts(attempts), attempts == ATTEMPTS)
-        return written if unchanged is None else unchanged
+        changed, revision = transact(self, replace, update_attempts(attempts))
+        return revision if changed else None
 
     def increment(self, key: Bytes, by: int = 1, *, ttl: Duration | None = None) -> int:
         """Adds to a decimal integer, and returns the sum. A missing key counts as 0, and only then gets `ttl`."""

@@ -58,6 +58,9 @@ class Operation:
     def _to_c(self) -> Any:
         return ffi.new("strata_op*", self._fields)
 
+    def _has_write(self) -> bool:
+        return bool(self._fields["type"] != lib.STRATA_RANGE)
+
 
 class Put(Operation):
     """Sets a key. keep_value (with an empty value) and keep_lease require that it exists.
@@ -128,3 +131,6 @@ class Txn(Operation):
             "compares": ffi.new("strata_compare[]", compares), "compare_count": len(compares),
             "success": ffi.new("strata_op[]", success), "success_count": len(success),
             "failure": ffi.new("strata_op[]", failure), "failure_count": len(failure)})
+
+    def _has_write(self) -> bool:
+        return any(each._has_write() for each in self._then + self._otherwise)

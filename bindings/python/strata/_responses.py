@@ -50,11 +50,17 @@ def to_record_with_deadline(result: Any, time_us: int) -> RecordWithDeadline | N
     return RecordWithDeadline(_records(result)[0], from_microseconds(time_us)) if result.record_count else None
 
 
+def has_changed(response: Response) -> bool:
+    if isinstance(response, TxnResult):
+        return any(map(has_changed, response.responses))
+    return response.deleted > 0 if isinstance(response, DeleteResult) else isinstance(response, PutResult)
+
+
 def to_response(result: Any) -> Response:
     if result.type == lib.STRATA_PUT:
         return PutResult(result.revision, _records(result)[0] if result.record_count else None)
     if result.type == lib.STRATA_DELETE:
-        return DeleteResult(result.revision, result.count, _records(result))
+        return DeleteResult(result.revision if result.count else None, result.count, _records(result))
     if result.type == lib.STRATA_RANGE:
         return RangeResult(result.revision, _records(result), result.count, bool(result.more))
     responses = [to_response(result.responses[i]) for i in range(result.response_count)]

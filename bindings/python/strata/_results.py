@@ -67,7 +67,7 @@ class PutResult:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class DeleteResult:
-    revision: int
+    revision: int | None  # None if it deleted nothing
     deleted: int
     previous: list[Record]  # only with previous=True
 
@@ -95,7 +95,7 @@ class RangeResult:
 class TxnResult:
     """True if every compare held."""
 
-    revision: int
+    revision: int | None  # None if it has a write, but changed nothing
     succeeded: bool
     responses: list["Response"]  # one for each operation of the branch that ran
 

@@ -192,12 +192,11 @@ def transact(store: "Db", function: Callable[[Transaction], T], attempts: int) -
             txn._run(txn.close)  # may give up a lease
 
 
-def put_edited(txn: Transaction, key: Bytes, current: Record | None, value: Bytes | None) -> int | None:
-    """The write of update(). Without one, returns the key's mod_revision."""
-    if value is None:
-        return current.mod_revision if current else 0
-    txn.put(key, value, keep_lease=current is not None)
-    return None
+def put_edited(txn: Transaction, key: Bytes, current: Record | None, value: Bytes | None) -> bool:
+    """The write of update(). Returns whether there is one."""
+    if value is not None:
+        txn.put(key, value, keep_lease=current is not None)
+    return value is not None
 
 
 def update_attempts(attempts: int) -> int:
