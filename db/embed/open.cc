@@ -7,6 +7,7 @@
 #include "db/embed/open_shared.h"
 #include "db/embed/read_only_db.h"
 #include "db/guard/guarded_db.h"
+#include "db/txn/view_reads.h"
 
 namespace strata::embed {
 namespace {
@@ -87,11 +88,13 @@ namespace strata {
 StatusOr<std::unique_ptr<Db>> Db::Open(const std::string& directory,
                                        DbOptions options) {
   const auto make = options.read_only ? embed::OpenReadOnly : embed::OpenLocal;
+  const bool read_only = options.read_only;
   const bool is_exclusive = !options.read_only && !options.shared;
   return Contain([&] {
     auto db = options.shared
                   ? embed::shared::OpenShared(directory, std::move(options))
                   : embed::OpenGuarded(directory, std::move(options), make);
+    if (db.ok() && read_only) api::ReadTransactionsFromViews(db->get());
     if (const Status& error = db.status(); IsDamage(error)) {
       // NotFound, for a part of the log, would mean that there is no store.
       db = Status(Code::kDataLoss, error.message(), error.reason())

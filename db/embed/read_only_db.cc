@@ -4,12 +4,15 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <tuple>
 #include <utility>
+#include <variant>
 #include <vector>
 
+#include "base/host/threads.h"
 #include "base/loop/lazy_loop.h"
 #include "base/mutex.h"
 #include "base/posix/stderr_logger.h"
@@ -19,9 +22,14 @@
 #include "db/embed/read_only_watch.h"
 #include "db/embed/store_db.h"
 #include "db/embed/store_reads.h"
+#include "db/timed_view.h"
 #include "db/txn_shape.h"
 #include "engine/errors.h"
+#include "engine/key_bounds.h"
 #include "engine/residence.h"
+#include "engine/stamp.h"
+#include "engine/store/compare.h"
+#include "engine/store/deadlines.h"
 #include "engine/store/lease_table.h"
 #include "engine/txn_writes.h"
 #include "server/directory/read_only_store.h"
@@ -35,17 +43,68 @@
 namespace strata::embed {
 namespace {
 
+StatusOr<bool> HoldsIn(const ReadView& view, const Compare& compare) {
+  const KeyBounds keys = KeyBounds::Of(compare.range);
+  if (keys.empty()) return engine::HoldsForNoKey(compare);
+  bool found = false;
+  Iterator records = view.NewIterator({.begin = keys.begin, .end = keys.end});
+  for (const KeyValue& kv : records) {
+    if (!engine::HoldsFor(compare, kv)) return false;
+    found = true;
+  }
+  RETURN_IF_ERROR(records.status());
+  return found || engine::HoldsForNoKey(compare);
+}
+
+// As ReadTxn, with `present` in place of the store's current revision.
+StatusOr<TxnResult> ReadTxnIn(const ReadView& present,
+                              const engine::Store& store,
+                              const TxnRequest& request) {
+  TxnResult result = {.revision = {}, .succeeded = true, .responses = {}};
+  for (const Compare& compare : request.compare) {
+    ASSIGN_OR_RETURN(result.succeeded, HoldsIn(present, compare));
+    if (!result.succeeded) break;
+  }
+  for (const Op& op : result.succeeded ? request.success : request.failure) {
+    if (const auto* const range = std::get_if<RangeRequest>(&op)) {
+      ASSIGN_OR_RETURN(RangeResult read, range->revision > Revision()
+                                             ? store.Range(*range)
+                                             : present.Range(*range));
+      OwnBytes(&read);
+      result.responses.emplace_back(std::move(read));
+      continue;
+    }
+    ASSIGN_OR_RETURN(
+        TxnResult nested,
+        ReadTxnIn(present, store, *std::get<std::unique_ptr<TxnRequest>>(op)));
+    result.responses.emplace_back(
+        std::make_unique<TxnResult>(std::move(nested)));
+  }
+  return result;
+}
+
+// Nothing deletes the keys that are overdue in a read-only store. A program's
+// reads of the present hide them, and the tools that inspect files show them.
+enum class Overdue { kHidden, kShown };
+
 // Each Refresh opens a new ReadOnlyStore. Views keep the one they were made of.
 class ReadOnlyDb final : public StoreDb<ReadOnlyDb> {
  public:
   ReadOnlyDb(server::ReadOnlyOptions options, uint64_t max_txn_ops,
-             std::shared_ptr<CurrentStore> current)
+             std::shared_ptr<CurrentStore> current, Overdue overdue)
       : options_(std::move(options)),
         max_txn_ops_(
             static_cast<int64_t>(std::min<uint64_t>(max_txn_ops, INT64_MAX))),
-        current_(std::move(current)) {}
+        current_(std::move(current)),
+        overdue_(overdue) {}
   ~ReadOnlyDb() override { Close().IgnoreError(); }
 
+  StatusOr<std::optional<Record>> Get(std::string_view key,
+                                      Revision revision) override;
+  StatusOr<std::optional<RecordWithDeadline>> GetWithDeadline(
+      std::string_view key, Revision revision) override;
+  StatusOr<RangeResult> Range(const RangeRequest& request) const override;
+  StatusOr<ReadView> NewView(Revision revision) const override;
   Status Refresh() override;
   StatusOr<DbStats> GetStats() const override;
   StatusOr<TxnResult> Txn(const TxnRequest& request) override;
@@ -100,6 +159,31 @@ class ReadOnlyDb final : public StoreDb<ReadOnlyDb> {
 
   const CurrentStore& source() const { return *current_; }
 
+  static Timestamp WallNow() { return engine::TimestampOf(SystemWallNow()); }
+  // Whether a read at `revision` may have to hide a key. It reads no clock if
+  // no key has a deadline.
+  bool MayHide(HeldStore store, Revision revision) const {
+    if (overdue_ == Overdue::kShown || revision > Revision()) return false;
+    // The accessor is not const, but next() only reads.
+    const engine::Deadlines* const deadlines =
+        const_cast<engine::Store&>(*store).deadlines();
+    const engine::DeadlineTime next =
+        deadlines != nullptr ? deadlines->next() : engine::kNoDeadline;
+    return next != engine::kNoDeadline && next <= WallNow();
+  }
+  StatusOr<ReadView> NewPresentView(HeldStore store) const {
+    ASSIGN_OR_RETURN(const ReadView all, store.NewView(pins(), Revision()));
+    return api::WithoutExpiredKeys(all, WallNow());
+  }
+  StatusOr<std::optional<RecordWithDeadline>> ReadUnlessOverdue(
+      HeldStore store, std::string_view key, Revision revision) const {
+    ASSIGN_OR_RETURN(auto found, ReadWithDeadline(*store, key, revision));
+    if (found && found->deadline && MayHide(store, revision) &&
+        *found->deadline <= WallNow())
+      found.reset();
+    return found;
+  }
+
   Status Refuse(const std::string& call) const {
     if (closed()) return StoreClosedError();
     return FailedPreconditionError(call + ": " + options_.data_dir +
@@ -109,11 +193,50 @@ class ReadOnlyDb final : public StoreDb<ReadOnlyDb> {
   const server::ReadOnlyOptions options_;
   const int64_t max_txn_ops_;
   const std::shared_ptr<CurrentStore> current_;
+  const Overdue overdue_;
 
   Mutex refresh_mutex_;   // keeps a slow Refresh from undoing a later one
   Mutex snapshot_mutex_;  // snapshots to one path share a temporary file
   Mutex close_mutex_;
 };
+
+StatusOr<std::optional<Record>> ReadOnlyDb::Get(std::string_view key,
+                                                Revision revision) {
+  const auto read = [&](HeldStore store) -> StatusOr<std::optional<Record>> {
+    if (!MayHide(store, revision)) return ReadRecord(*store, key, revision);
+    ASSIGN_OR_RETURN(auto found, ReadUnlessOverdue(store, key, revision));
+    if (!found) return std::optional<Record>();
+    return std::optional(std::move(found->record));
+  };
+  return ReadKey(key, revision, read);
+}
+
+StatusOr<std::optional<RecordWithDeadline>> ReadOnlyDb::GetWithDeadline(
+    std::string_view key, Revision revision) {
+  return ReadKey(key, revision, [&](HeldStore store) {
+    return ReadUnlessOverdue(store, key, revision);
+  });
+}
+
+StatusOr<RangeResult> ReadOnlyDb::Range(const RangeRequest& request) const {
+  RETURN_IF_ERROR(CheckRangeRequest(request));
+  return ReadKeyless([&](HeldStore store) -> StatusOr<RangeResult> {
+    if (MayHide(store, request.revision)) {
+      ASSIGN_OR_RETURN(const ReadView present, NewPresentView(store));
+      return present.Range(request);
+    }
+    StatusOr<RangeResult> result = store->Range(request);
+    if (result.ok()) OwnBytes(&*result);
+    return result;
+  });
+}
+
+StatusOr<ReadView> ReadOnlyDb::NewView(Revision revision) const {
+  return ReadKeyless([&](HeldStore store) {
+    return MayHide(store, revision) ? NewPresentView(store)
+                                    : store.NewView(pins(), revision);
+  });
+}
 
 Status ReadOnlyDb::Refresh() {
   const Call call(calls());
@@ -126,7 +249,15 @@ Status ReadOnlyDb::Refresh() {
 }
 
 StatusOr<DbStats> ReadOnlyDb::GetStats() const {
-  return ReadKeyless([](HeldStore store) { return StatusOr(StatsOf(*store)); });
+  return ReadKeyless([this](HeldStore store) -> StatusOr<DbStats> {
+    DbStats stats = StatsOf(*store);
+    if (!MayHide(store, Revision())) return stats;
+    ASSIGN_OR_RETURN(const ReadView present, NewPresentView(store));
+    ASSIGN_OR_RETURN(const RangeResult all,
+                     present.Range({.range = kAllKeys, .count_only = true}));
+    stats.keys = all.count;
+    return stats;
+  });
 }
 
 StatusOr<TxnResult> ReadOnlyDb::Txn(const TxnRequest& request) {
@@ -139,7 +270,13 @@ StatusOr<TxnResult> ReadOnlyDb::Txn(const TxnRequest& request) {
     return server::AnswerProbe(checked, max_txn_ops_,
                                DbOptions::kDefaultRequestBytes, nullptr);
   }
-  return ReadKeyless([&](HeldStore store) { return ReadTxn(*store, checked); });
+  return ReadKeyless([&](HeldStore store) -> StatusOr<TxnResult> {
+    if (!MayHide(store, Revision())) return ReadTxn(*store, checked);
+    ASSIGN_OR_RETURN(const ReadView present, NewPresentView(store));
+    ASSIGN_OR_RETURN(TxnResult result, ReadTxnIn(present, *store, request));
+    result.revision = present.revision();
+    return result;
+  });
 }
 
 StatusOr<std::unique_ptr<WatchReader>> ReadOnlyDb::Watch(
@@ -212,13 +349,37 @@ void PreloadFiles(Env* env, const server::DataPaths& paths,
   }
 }
 
+StatusOr<std::unique_ptr<Db>> OpenDirectory(const std::string& directory,
+                                            const std::string& wal_dir,
+                                            const DbOptions& options,
+                                            Overdue overdue) {
+  ASSIGN_OR_RETURN(const auto node, ToNodeOptions(directory, options));
+  auto db = std::make_unique<ReadOnlyDb>(
+      server::ReadOnlyOptions{.data_dir = node.data_dir,
+                              .wal_dir = wal_dir,
+                              .level = options.level,
+                              .env = options.env,
+                              .logger = options.logger,
+                              .clock = NewLazyLoop("strata-clock")},
+      options.max_txn_ops, std::make_shared<CurrentStore>(), overdue);
+  RETURN_IF_ERROR(db->Refresh());
+  PreloadFiles(options.env, server::DataPaths(node),
+               engine::Residence::Of(options.btree));
+  if (options.btree.mlock) {
+    OrStderr(options.logger)
+        ->Warn("a read-only store ignores the option mlock",
+               {{"advice", "set it in the process that writes"}});
+  }
+  return db;
+}
+
 }  // namespace
 
 std::unique_ptr<Db> NewReadOnlyDb(server::ReadOnlyOptions options,
                                   uint64_t max_txn_ops,
                                   std::shared_ptr<CurrentStore> current) {
   return std::make_unique<ReadOnlyDb>(std::move(options), max_txn_ops,
-                                      std::move(current));
+                                      std::move(current), Overdue::kShown);
 }
 
 StatusOr<TxnResult> ReadTxn(const engine::Store& store,
@@ -233,30 +394,13 @@ StatusOr<TxnResult> ReadTxn(const engine::Store& store,
 
 StatusOr<std::unique_ptr<Db>> OpenReadOnly(const std::string& directory,
                                            const DbOptions& options) {
-  return OpenReadOnlyWithLog(directory, "", options);
+  return OpenDirectory(directory, "", options, Overdue::kHidden);
 }
 
 StatusOr<std::unique_ptr<Db>> OpenReadOnlyWithLog(const std::string& directory,
                                                   const std::string& wal_dir,
                                                   const DbOptions& options) {
-  ASSIGN_OR_RETURN(const auto node, ToNodeOptions(directory, options));
-  auto db = std::make_unique<ReadOnlyDb>(
-      server::ReadOnlyOptions{.data_dir = node.data_dir,
-                              .wal_dir = wal_dir,
-                              .level = options.level,
-                              .env = options.env,
-                              .logger = options.logger,
-                              .clock = NewLazyLoop("strata-clock")},
-      options.max_txn_ops, std::make_shared<CurrentStore>());
-  RETURN_IF_ERROR(db->Refresh());
-  PreloadFiles(options.env, server::DataPaths(node),
-               engine::Residence::Of(options.btree));
-  if (options.btree.mlock) {
-    OrStderr(options.logger)
-        ->Warn("a read-only store ignores the option mlock",
-               {{"advice", "set it in the process that writes"}});
-  }
-  return db;
+  return OpenDirectory(directory, wal_dir, options, Overdue::kShown);
 }
 
 }  // namespace strata::embed

@@ -119,7 +119,7 @@ class RetryingTransaction : public Transaction {
   }
 
   void Open() {
-    attempt_.emplace(db_, hold_);
+    attempt_.emplace(db_, hold_ || queue_->reads_views());
     attempt_id_ = queue_->attempts().Open(/*has_turn=*/attempts_ > 0);
     began_ = queue_->Now();
     phase_ = Phase::kOpen;

@@ -96,6 +96,9 @@ class TurnQueue {
   // The other things that a Db's transactions share.
   KnownClaims& claims() { return claims_; }
   OpenAttempts& attempts() { return attempts_; }
+  // See ReadTransactionsFromViews. Constant once the Db is in use.
+  bool reads_views() const { return reads_views_; }
+  void set_reads_views() { reads_views_ = true; }
 
  private:
   void Unindex(Place* place) REQUIRES(mutex_);
@@ -112,6 +115,7 @@ class TurnQueue {
   const uint64_t forks_;
   KnownClaims claims_;
   OpenAttempts attempts_;
+  bool reads_views_ = false;
   Mutex mutex_;
   uint64_t last_number_ GUARDED_BY(mutex_) = 0;
   Lines readers_ GUARDED_BY(mutex_);

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "strata/prefixed.h"
+#include "strata/transaction.h"
 #include "strata/txn.h"
 #include "tests/api/stores.h"
 
@@ -30,10 +31,12 @@ class ExpiryModelTest : public testing::TestWithParam<bool> {
   }
 
   static Timestamp Now() { return std::chrono::system_clock::now(); }
-  static std::unique_ptr<Db> Open(const std::string& name) {
+  static std::unique_ptr<Db> Open(const std::string& name,
+                                  bool read_only = false) {
     const std::string path =
         testing::TempDir() + "/expiry-" + name + (GetParam() ? "-shared" : "");
     DbOptions options = {.durability = {.mode = DurabilityMode::kNone}};
+    if (read_only) return Db::Open(path, {.read_only = true}).value();
     options.shared = GetParam();
     options.max_txn_ops = 10'000;
     return Db::Open(path, options).value();
@@ -134,6 +137,36 @@ TEST_P(ExpiryModelTest, NoFirstCallMeetsAnExpiredKey) {
     EXPECT_EQ(call(Open(name).get()), call(Open(name + "-model").get()))
         << name;
   }
+}
+
+TEST_P(ExpiryModelTest, AReadOnlyStoreHidesWhatItCannotDelete) {
+  Create("reader", {{"a", "gone"}, {"b", "kept"}});
+  AwaitDeadlines();
+  const auto db = Open("reader", /*read_only=*/true);
+  const auto model = Open("reader-model", /*read_only=*/true);
+  std::map<std::string, Call> reads = Reads();
+  // These describe revisions and leases, which only a writer changes.
+  for (const char* name : {"history", "changes", "diff", "lease"})
+    reads.erase(name);
+  reads["txn"] = [](Db* reader) {
+    Txn txn;
+    txn.If(Version("a") == 0, Value("b") == "kept").Then(Get("a"));
+    const TxnResult result = reader->Txn(txn.request()).value();
+    if (!result.succeeded) return std::string("failed");
+    return Describe(std::get<RangeResult>(result.responses[0]));
+  };
+  reads["transact"] = [](Db* reader) {
+    std::string seen;
+    CHECK_OK(Transact(reader, [&](Transaction& txn) {
+      seen = Text(txn.Get("b"));
+      seen += Text(txn.Get("a"));
+      return Status::Ok();
+    }));
+    return seen;
+  };
+  for (const auto& [name, call] : reads)
+    EXPECT_EQ(call(db.get()), call(model.get())) << name;
+  EXPECT_EQ(Text(db->Get("a", db->revision())), "a=gone");
 }
 
 TEST_P(ExpiryModelTest, AViewAtATimeLacksTheKeysThatHadExpired) {

@@ -333,6 +333,22 @@ class ReadOnlyTest(KeepTests, stores.Case):
     def reader(self) -> strata.Db:
         return strata.open(self.folder / "db", read_only=True)
 
+    def test_it_hides_the_keys_that_it_cannot_delete(self) -> None:
+        self.db.put(b"a", b"1", ttl=YEAR)
+        last = self.db.put(b"session", b"1", ttl=1).revision
+        self.db.close()
+        with self.reader() as db:
+            if db.revision() > last:
+                self.skipTest("the test has stalled until the writer deleted the key")
+            self.wait_until(lambda: db.get(b"session") is None)
+            self.assertIsNone(db.get_with_deadline(b"session"))
+            self.assertEqual(({"a": 1}, 1, 1), (dict(db.mapping()), db.range(count_only=True).count, db.stats().keys))
+            self.assertEqual([b"a"], [each.key for each in db.iterator(reverse=True)])
+            self.assertEqual([True, False], db.transact(lambda txn: [b"a" in txn, b"session" in txn]))
+            read = db.txn([strata.Compare(b"session", "version", "==", 0)], [strata.Range(prefix=b"")])
+            self.assertEqual((True, last, 1), (read.succeeded, read.revision, read.responses[0].count))
+            self.assertEqual(b"1", db.get(b"session", revision=last).value)
+
     def test_it_changes_nothing(self) -> None:
         with self.reader() as db:
             self.assertRaises(strata.FailedPreconditionError, db.keep, b"k", age=YEAR)
