@@ -12,7 +12,6 @@ import threading
 import time
 import unittest.mock
 import uuid
-import warnings
 from test import mapping_tests
 
 import stores  # sets sys.path
@@ -466,12 +465,11 @@ class OneStoreTest(stores.Case):
 
     def test_json_does_not_convert_keys_silently(self):
         counts = self.db.mapping()
-        with self.assertWarnsRegex(RuntimeWarning, "keys as text") as caught:
-            counts["k"] = [{7: 1}]
-        self.assertEqual(__file__, caught.filename)
-        self.assertRaisesRegex(TypeError, "7 and '7'", counts.modify, "k", lambda old: [old[0] | {7: 1}])
-        with warnings.catch_warnings(action="error"):
-            self.assertEqual([{"7": 1}], counts.modify("k", lambda old: old))
+        for key in 7, -1.5e30, True, None:
+            self.assertRaisesRegex(TypeError, "as text.*use str keys", counts.set, "k", [{"a": ({key: 1},)}])
+        counts["k"] = [{"7": 1}]
+        self.assertRaisesRegex(TypeError, "key 7 ", counts.modify, "k", lambda old: [old[0] | {7: 1}])
+        self.assertEqual([{"7": 1}], counts.modify("k", lambda old: old))
 
     def test_another_greenlets_write_is_not_the_functions(self):
         program = """if True:
