@@ -208,8 +208,9 @@ class KeepTests:
         with self.db.iterator() as records:
             for record in records:
                 self.db.delete(record.key)
-                with self.assertWarnsRegex(RuntimeWarning, "still on the disk.*this program has an open view"):
-                    self.assertEqual(1, self.db.purge(record.key).versions)
+                self.assertRaisesRegex(strata.FailedPreconditionError, "on the disk.*this program has an open view",
+                                       self.db.purge, record.key)
+                self.assertEqual([], self.db.history(record.key))
         self.assertEqual([], self.db.purge(keys=[b"a", b"b"]).remnants)
 
 

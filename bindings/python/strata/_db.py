@@ -428,8 +428,8 @@ class Db(_core.Db, Reader):
         """Forgets the past versions of a key, a prefix, or up to 1,000 of them, and then works like erase_compacted().
 
         Current values and the history of other keys stay, but watches see a compaction. After an error, call it again.
-        Warns if bytes remain in the store's files, as they do while one of its iterators is open.
-        Also warns after an empty prefix has selected the whole store.
+        Raises FailedPreconditionError if a reader, such as an open iterator, keeps the bytes in the store's files.
+        An empty prefix is refused, except on a prefixed() Db.
         """
         return purge(self._handle, key, prefix, keys, prefixes, progress)
 

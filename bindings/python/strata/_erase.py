@@ -5,6 +5,7 @@ import warnings
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from . import errors
 from ._blocking import interruptibly
 from ._native import Bytes, c_bytes, c_bytes_list, ffi, from_c_bytes, lib, owned
 
@@ -74,6 +75,18 @@ def erase(progress: Callable[[EraseProgress], object] | None, function: Any, *ar
                        bool(c.exact))
 
 
+def _check_erased(result: EraseResult) -> None:
+    """Raises for what the same call would erase later, and warns of the places that it may never reach."""
+    obstacles = [each.description for each in result.remnants if each.kind == "reader"]
+    if result.keeps_deleted_keys:
+        obstacles.append("the names of the last deleted keys stay while the store is full; free space, and purge again")
+    if obstacles:
+        raise errors.FailedPreconditionError("the purged data can no longer be read, but is still on the disk: "
+                                             + "; ".join(obstacles))
+    if places := [each.description for each in result.remnants if each.kind not in ("archive", "replication")]:
+        warnings.warn("purged data is still on the disk: " + "; ".join(places), RuntimeWarning, stacklevel=4)
+
+
 def purge(handle: Any, key: Bytes | None, prefix: Bytes | None, keys: Iterable[Bytes] | None,
           prefixes: Iterable[Bytes] | None, progress: Callable[[EraseProgress], object] | None) -> EraseResult:
     if (key is not None) + (prefix is not None) + (keys is not None or prefixes is not None) != 1:
@@ -87,9 +100,5 @@ def purge(handle: Any, key: Bytes | None, prefix: Bytes | None, keys: Iterable[B
         result = erase(progress, lib.strata_purge_many, handle, exact, len(exact), starts, len(starts))
     else:
         return EraseResult(0, False, [], exact=True)
-    places = [each.description for each in result.remnants if each.kind not in ("archive", "replication")]
-    if result.keeps_deleted_keys:
-        places.append("the names of the last deleted keys stay while the store is full; free space, and purge again")
-    if places:
-        warnings.warn("purged data is still on the disk: " + "; ".join(places), RuntimeWarning, stacklevel=3)
+    _check_erased(result)
     return result
