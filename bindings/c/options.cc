@@ -1,7 +1,6 @@
 #include "bindings/c/options.h"
 
 #include <algorithm>
-#include <atomic>
 #include <charconv>
 #include <chrono>
 #include <concepts>
@@ -16,7 +15,6 @@
 
 #include "base/byte_size.h"
 #include "base/host/threads.h"
-#include "base/posix/stderr_logger.h"
 #include "base/status.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -84,20 +82,13 @@ Status Parse(std::string_view text, T* field) {
                                                       : "an integer >= 0");
 }
 
-// To standard error, because a program may log nothing. A text that is passed
-// with every put is reported once.
-void WarnOfCapitalM(std::string_view text) {
-  static std::atomic<size_t> last = 0;
-  const size_t hash = std::hash<std::string_view>()(text);
-  if (HasCapitalM(text) && last.exchange(hash) != hash) {
-    OrStderr(Logger::Null())->Warn(CapitalMWarning(text));
-  }
-}
-
 Status Parse(std::string_view text, Duration* field) {
+  if (HasCapitalM(text)) {
+    return InvalidArgumentError(
+        "a time with m for minutes or mo for months, because M is ambiguous");
+  }
   const std::optional<int64_t> nanos = ParseAge(text);
   if (nanos && *nanos <= kSecondsMax * 1e9) {
-    WarnOfCapitalM(text);
     *field = std::chrono::nanoseconds(*nanos);
     return Status::Ok();
   }
