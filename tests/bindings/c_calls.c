@@ -43,7 +43,11 @@ static int edit_with_conflict(void* db, const strata_bytes* current,
     *value = B("new");
     return 1;
   }
-  if (current->size == 3) OK(strata_put(db, B("k"), B("other")));
+  if (current->size == 3) {
+    const uint64_t attempt = strata_set_attempt(0);
+    OK(strata_put(db, B("k"), B("other")));
+    strata_set_attempt(attempt);
+  }
   *value = current->size == 3 ? B("lost") : B("retried");
   return current->size != 7;
 }
