@@ -83,8 +83,6 @@ Status CatchUp(strata::Db* db) {
     std::cout << change.kv->key << "\n";
   }
   STRATA_RETURN_IF_ERROR(changes.status());
-  STRATA_ASSIGN_OR_RETURN(strata::Revision purged, db->PurgedRevision());
-  if (purged > last_seen) return strata::OutOfRangeError("changes were purged");
   last_seen = changes.until();
 
   const strata::Keys pets = strata::KeysWithPrefix("pet/");
