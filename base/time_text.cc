@@ -373,11 +373,6 @@ Status RefuseCapitalM(std::string_view text) {
       " is ambiguous; write m for minutes, or mo for months");
 }
 
-std::string CapitalMWarning(std::string_view text) {
-  return "the M in " + QuotedShort(text) +
-         " is read as minutes; write m for minutes, or mo for months";
-}
-
 std::optional<int64_t> ParseTimestamp(std::string_view text) {
   const std::string lower = Lower(text);
   const std::optional<WrittenTime> time = ReadTime(lower);

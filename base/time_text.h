@@ -15,12 +15,10 @@ namespace strata {
 // "1h30m", "1.5ms", "12 months" or "an hour", in either case, up to 290 years.
 // A year has 365 days, and a month is a twelfth of that.
 std::optional<int64_t> ParseAge(std::string_view text);
-// ParseAge reads the unit M as minutes, but elsewhere it means months. A caller
-// refuses it, unless a release has accepted it there, and then shows the
-// warning.
+// ParseAge reads the unit M as minutes, but elsewhere it means months. So a
+// caller refuses it.
 bool HasCapitalM(std::string_view text);
 Status RefuseCapitalM(std::string_view text);
-std::string CapitalMWarning(std::string_view text);
 
 // A date and a time with an offset, as in RFC 3339; since 1970.
 std::optional<int64_t> ParseTimestamp(std::string_view text);

@@ -54,7 +54,8 @@ typedef struct strata_gap_list {
 // Adds or replaces the rule that says how long the keys under `prefix` keep
 // their old versions. An `age_ms` of 0 keeps nothing, and with INT64_MAX no
 // version is discarded for its age. `max_bytes` limits the disk space even
-// then: 0 means 1 GiB, and STRATA_KEEP_BYTES_UNLIMITED means no limit.
+// then, unless it is STRATA_KEEP_BYTES_UNLIMITED. With 0 a rule keeps its
+// budget; a new one has 1 GiB, or no limit if its age is INT64_MAX.
 const strata_error* strata_keep(strata_db* db, strata_bytes prefix,
                                 int64_t age_ms, uint64_t max_bytes);
 const strata_error* strata_remove_keep_rule(strata_db* db, strata_bytes prefix);

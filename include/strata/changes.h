@@ -44,7 +44,8 @@ struct ChangesOptions {
   bool keys_only = false;  // values are empty, also the previous ones
   // Each key's changes begin where its history does, and ChangeIterator::gaps
   // lists the keys for which that is later than `after`. Without this option,
-  // the read fails when it reaches such a revision.
+  // the read fails when it reaches such a revision. With it, the read also
+  // passes purges, and no gap lists the deleted keys that those have removed.
   bool skip_gaps = false;
   // ChangeIterator::next_page_token of a read with the same selection and
   // order. It replaces `after` and `until`. InvalidArgument if it is damaged.
@@ -83,8 +84,9 @@ class ChangeIterator {
   // Whether the iterator is at a change. A new iterator is at the first one.
   bool Valid() const { return at_ < page_.size(); }
   // The first error. OutOfRange: `after` or `until` is a future revision, or a
-  // compaction has removed changes that were not read yet. No change is ever
-  // skipped silently.
+  // compaction has removed changes that were not read yet. So may a purge, if
+  // the read goes forward; see Db::PurgedRevision. No change is ever skipped
+  // silently.
   const Status& status() const { return status_; }
   // The last revision of the whole requested span, even if `limit` ends this
   // page earlier. To miss no change, continue after this revision only once

@@ -107,7 +107,8 @@ struct DbStats {
 
 // Computes a key's new value from its current one (nullopt if the key does not
 // exist). Returning nullopt leaves the key unchanged. It may be called several
-// times, so it should have no side effects.
+// times, so it should have no side effects. As in a transaction, it cannot
+// write through the Db.
 using Edit = std::function<std::optional<std::string>(
     std::optional<std::string_view> now)>;
 inline constexpr int kUpdateAttemptsMax = 1000;
@@ -238,8 +239,8 @@ class Db {
   // ordinary delete removes the key then, or after the next Open. A write, or a
   // read of the current revision, that would meet a key more than a second late
   // waits for that delete, and returns its error if it fails. A read-only
-  // store, a standby, and a local or serializable read of a replicated store
-  // show the key until a writer has deleted it.
+  // store hides it. A standby, and a local or serializable read of a replicated
+  // store, show the key until a writer has deleted it.
   //
   // Such a put fails with Reason::kDeadlinesUnsupported, and has no effect, if
   // a member is etcd or Strata 1.0, or if a Client talks to one.
@@ -381,10 +382,10 @@ class Db {
   virtual StatusOr<EraseResult> Purge(const PurgeRequest& request,
                                       const EraseWatch& progress = nullptr);
   // No purge has removed a change after this revision, of any key; 0 if none
-  // has removed any. A program that copies keys with Changes or Diff calls it
-  // after each read. If it is later than the revision at which that read began,
-  // the copy may still have a purged key. Unimplemented if the server is etcd
-  // or Strata 1.2.
+  // has removed any. A program that copies keys would miss a purged delete. So
+  // without `skip_gaps`, a Diff or a forward Changes fails with
+  // Reason::kCompacted if it continues from an earlier revision, other than the
+  // first. Unimplemented if the server is etcd or Strata 1.2.
   virtual StatusOr<Revision> PurgedRevision() const;
 
   // --- Authors, revert and undo ---

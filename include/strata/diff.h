@@ -67,7 +67,7 @@ class DiffIterator {
   // Whether the iterator is at a key. A new iterator is at the first one.
   bool Valid() const { return at_ < page_.size(); }
   // The first error. OutOfRange: one of the revisions is compacted or in the
-  // future. No key is ever skipped silently.
+  // future, or is before Db::PurgedRevision. No key is ever skipped silently.
   const Status& status() const { return status_; }
   // The revisions that are compared, with the defaults applied.
   Revision from() const { return from_; }

@@ -33,8 +33,9 @@ struct KeepRule {
   Duration age = {};
   // The rule's budget: the most disk space that its compressed versions may
   // take. Beyond it the oldest versions are discarded, first those of a key or
-  // prefix that takes most of the space. 0 means kKeepBytesDefault, and
-  // kKeepBytesUnlimited means no limit. A rule that sets this needs an `age`.
+  // prefix that takes most of the space. kKeepBytesUnlimited means no limit.
+  // With 0 a rule keeps its budget; a new one has kKeepBytesDefault, or no
+  // limit if its age is Duration::max(). A rule that sets this needs an `age`.
   uint64_t max_bytes = 0;
 };
 
@@ -93,8 +94,9 @@ struct HistoryGap {
 };
 
 struct PurgeRequest {
+  // It may be an empty prefix only on a Db from Prefixed.
   std::string_view key = {};
-  bool prefix = false;  // all keys that begin with `key`, which may be empty
+  bool prefix = false;  // all keys that begin with `key`
   // In addition, or instead; none may be empty. Up to kPurgeNamesMax in all
   // share one erasure, which is most of the cost.
   std::vector<std::string> keys = {};

@@ -73,7 +73,7 @@ enum class Reason {
   kDeadlinesUnsupported = 27,
   // The same for rules that keep history, and for purges.
   kKeepUnsupported = 28,
-  // A transaction's function wrote outside it, and so conflicts with itself.
+  // A transaction's function has tried to write past the transaction.
   kOwnWrite = 65,
   // There is data under the name of a lock or an election.
   kLockNameInUse = 66,
