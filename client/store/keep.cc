@@ -23,6 +23,8 @@ StatusOr<std::string> CallKeep(const ReadCall& call, std::string_view method,
 
 StatusOr<EraseResult> CallPurge(const ReadCall& call,
                                 const PurgeRequest& request) {
+  // Strata 1.4 and older would purge all keys.
+  RETURN_IF_ERROR(engine::RefusePurgeOfAllKeys(request));
   ASSIGN_OR_RETURN(const auto names, engine::NamesOf(request));
   const auto send = [&call](const PurgeRequest& part) {
     return CallKeep(call, rpc::kPurgeMethod, rpc::EncodePurgeRequest(part));
@@ -34,6 +36,20 @@ StatusOr<EraseResult> CallPurge(const ReadCall& call,
   for (const engine::PurgedName& each : names)
     RETURN_IF_ERROR(send({each.name, each.is_prefix}).status());
   return EraseResult();
+}
+
+StatusOr<Revision> PurgedRevision(const ReadCall& call, bool serializable) {
+  const rpc::HistoryCall request = {.serializable = serializable};
+  ASSIGN_OR_RETURN(const std::string response,
+                   call(rpc::kPurgedMethod, request.Encode()));
+  return Revision(NumberIn(response, 1));
+}
+
+StatusOr<Revision> KnownPurgedRevision(const ReadCall& call,
+                                       bool serializable) {
+  StatusOr<Revision> purged = PurgedRevision(call, serializable);
+  if (purged.status().code() == Code::kUnimplemented) return Revision();
+  return purged;
 }
 
 StatusOr<rpc::GapList> ListGaps(const ReadCall& call, const KeyRange& range,

@@ -100,6 +100,59 @@ class KeepTests:
                                    max_bytes=wrong)
         self.assertRaisesRegex(ValueError, 'age="forever"', self.db.keep, b"a/", age="never")
 
+    def test_a_rule_that_names_no_budget_discards_no_more_than_before(self) -> None:
+        def budget(prefix: bytes, **limits: str) -> int:
+            self.db.keep(prefix, **limits)
+            return next(rule.max_bytes for rule in self.reader().keep_rules() if rule.prefix == prefix)
+
+        self.assertEqual(1 << 30, budget(b"a/", age="1y"))
+        self.assertEqual(2**62, budget(b"a/", age="forever"))
+        self.assertEqual(2**62, budget(b"b/", age="forever"))
+        self.assertEqual(500 << 30, budget(b"c/", age="1y", max_bytes="500GiB"))
+        self.assertEqual(500 << 30, budget(b"c/", age="2y"))
+        self.assertEqual(500 << 30, budget(b"c/", age="forever"))
+        self.assertEqual(500 << 30, budget(b"c/part/", age="2y"))
+        self.assertEqual(1 << 20, budget(b"c/", age="2y", max_bytes="1MiB"))
+        self.assertEqual(1 << 20, budget(b"c/", age="3y"))
+        self.assertEqual(1 << 30, budget(b"c/other/", age="3y"))
+
+    def test_a_follower_cannot_continue_across_a_purge(self) -> None:
+        seen = self.db.load({b"ann": b"1", b"bob": b"1"})
+        self.db.delete(b"ann")
+        self.db.put(b"cy", b"1")
+        self.db.purge(b"ann")
+        db = self.reader()
+        for read in functools.partial(db.changes, after=seen), functools.partial(db.diff, seen):
+            with self.assertRaisesRegex(strata.CompactedError, "a purge has removed.*skip_gaps"):
+                next(read())
+            self.assertEqual([b"cy"], [each.key for each in read(skip_gaps=True)])
+        self.assertEqual([b"cy"], [each.key for each in db.changes(after=db.purged_revision())])
+        self.assertEqual([b"cy"], [each.key for each in db.changes(after=seen, reverse=True)])
+        self.assertEqual([b"bob", b"cy"], [each.key for each in db.diff(0)])
+
+    def test_pages_from_the_beginning_pass_only_earlier_purges(self) -> None:
+        for key in b"a", b"b", b"c", b"gone":
+            self.db.put(key, b"1")
+        self.db.delete(b"gone")
+        self.db.purge(b"gone")
+        first = self.db.changes(limit=2)
+        self.assertEqual([b"a", b"b"], [each.key for each in first])
+        self.assertEqual([b"c"], [each.key for each in self.db.changes(page_token=first.next_page_token)])
+        self.db.delete(b"a")
+        self.db.purge(b"a")
+        with self.assertRaises(strata.CompactedError):
+            list(self.db.changes(page_token=first.next_page_token))
+
+    def test_a_purge_of_an_empty_prefix_is_refused(self) -> None:
+        if isinstance(self, PrefixedTest):
+            self.skipTest("not applicable: it has a prefix of its own")
+        for value in b"1", b"2":
+            self.db.put(b"k", value)
+        for db in self.db, self.db.prefixed(b""):
+            self.assertRaisesRegex(strata.InvalidArgumentError, "prefix is empty.*compact", db.purge, prefix=b"")
+        self.assertEqual(2, len(self.db.history(b"k")))
+        self.assertEqual(1, self.db.prefixed(b"k").purge(prefix=b"").versions)
+
     def test_a_read_of_a_gap_names_its_remedy(self) -> None:
         old, _ = self.write_past()
         db = self.reader()
@@ -155,8 +208,9 @@ class KeepTests:
         with self.db.iterator() as records:
             for record in records:
                 self.db.delete(record.key)
-                with self.assertWarnsRegex(RuntimeWarning, "still on the disk.*this program has an open view"):
-                    self.assertEqual(1, self.db.purge(record.key).versions)
+                self.assertRaisesRegex(strata.FailedPreconditionError, "on the disk.*this program has an open view",
+                                       self.db.purge, record.key)
+                self.assertEqual([], self.db.history(record.key))
         self.assertEqual([], self.db.purge(keys=[b"a", b"b"]).remnants)
 
 
@@ -242,8 +296,7 @@ class EmbeddedTest(KeepTests, stores.Case):
         pairs = {b"%04d" % number: b"" for number in range(4100)}
         old = self.db.load(pairs)
         self.db.load(pairs)
-        with self.assertWarnsRegex(RuntimeWarning, "past of all keys"):
-            self.db.purge(prefix=b"")
+        self.db.purge(prefixes=[b"0", b"1", b"2", b"3", b"4"])
         self.assertEqual(list(pairs), [gap.begin for gap in self.db.gaps(old)])
 
     def test_asyncio(self) -> None:
@@ -280,6 +333,22 @@ class ReadOnlyTest(KeepTests, stores.Case):
 
     def reader(self) -> strata.Db:
         return strata.open(self.folder / "db", read_only=True)
+
+    def test_it_hides_the_keys_that_it_cannot_delete(self) -> None:
+        self.db.put(b"a", b"1", ttl=YEAR)
+        last = self.db.put(b"session", b"1", ttl=1).revision
+        self.db.close()
+        with self.reader() as db:
+            if db.revision() > last:
+                self.skipTest("the test has stalled until the writer deleted the key")
+            self.wait_until(lambda: db.get(b"session") is None)
+            self.assertIsNone(db.get_with_deadline(b"session"))
+            self.assertEqual(({"a": 1}, 1, 1), (dict(db.mapping()), db.range(count_only=True).count, db.stats().keys))
+            self.assertEqual([b"a"], [each.key for each in db.iterator(reverse=True)])
+            self.assertEqual([True, False], db.transact(lambda txn: [b"a" in txn, b"session" in txn]))
+            read = db.txn([strata.Compare(b"session", "version", "==", 0)], [strata.Range(prefix=b"")])
+            self.assertEqual((True, last, 1), (read.succeeded, read.revision, read.responses[0].count))
+            self.assertEqual(b"1", db.get(b"session", revision=last).value)
 
     def test_it_changes_nothing(self) -> None:
         with self.reader() as db:

@@ -5,7 +5,6 @@ import datetime
 import functools
 import itertools
 import time
-import warnings
 from collections.abc import Callable, Generator, Iterable
 from typing import Any, cast
 
@@ -23,7 +22,7 @@ from ._mapping import Codec, Mapping
 from ._native import (Bytes, Path, Timeout, c_bytes, c_string, check, ffi, from_c_error, integer, lib, owned,
                       to_bytes, to_int, to_milliseconds)
 from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
-from ._responses import to_changes, to_record_with_deadline
+from ._responses import has_changed, to_changes, to_record_with_deadline
 from ._results import ArchiveStatus, Change, DeleteResult, Record, RecordWithDeadline, Response, Stats, TxnResult
 from ._times import Moment, from_microseconds, is_moment, past_microseconds, span_begin, to_microseconds, to_span
 from ._transaction import ATTEMPTS, Transaction, put_edited, refuse_coroutine, transact, update_attempts
@@ -142,7 +141,8 @@ class Db(_core.Db, Reader):
 
         `by`, `user` and `deleted` select changes, and `reverse` begins with the newest. For the next `limit` changes,
         repeat the call with the result's next_page_token. With `skip_gaps`, each key's changes begin where its
-        history does; otherwise the loop raises CompactedError when it gets there.
+        history does; otherwise the loop raises CompactedError when it gets there. It also does so if it continues from
+        `after`, and a purge has removed later changes.
 
         Two options look at the part of a key after `prefix`. `component` selects the keys that have this name after a
         slash, and before another slash or the end. `skip_prefixes` leaves out the keys whose part begins with one of up
@@ -165,7 +165,7 @@ class Db(_core.Db, Reader):
 
         Revision 0 is the empty store for `since`, and the current revision for `until`. `rewritten` adds the keys
         that were written in between, but have the same value and lease. `skip_gaps` leaves out the keys whose past
-        is unknown.
+        is unknown; without it, a purge of changes since the earlier revision raises CompactedError.
         """
         since, until = to_span(since, until, "since")
         first, last = self._to_revision(since, "since", skip_gaps), self._to_revision(until, "until", skip_gaps)
@@ -202,28 +202,26 @@ class Db(_core.Db, Reader):
 
     def delete(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
                end: Bytes | None = None, previous: bool = False) -> DeleteResult:
-        """Deletes a key or a range."""
+        """Deletes a key or a range. If there is no such key, the result's revision is None."""
         return cast(DeleteResult, self._execute(Delete(key, prefix=prefix, begin=begin, end=end, previous=previous)))
 
-    def write(self, batch: Batch, *, sync: bool | None = None) -> int:
-        """Applies a batch atomically, and returns the revision.
+    def write(self, batch: Batch, *, sync: bool | None = None) -> int | None:
+        """Applies a batch atomically, and returns its revision; None if it changed nothing.
 
         `sync` overrides the option `durability`: whether this call waits for the disk. A cluster ignores it.
         """
-        return self._write_batch(batch, sync, 0)
-
-    def _write_batch(self, batch: Batch, sync: bool | None, flags: int) -> int:
         if not isinstance(batch, Batch):
             raise TypeError(f"batch must be a strata.Batch, not {type(batch).__name__}")
-        operations, flags = batch._handle, flags if sync is None else flags | to_flags(sync=sync, no_sync=not sync)
-        return self._run(lambda: integer(lib.strata_write, self._handle, operations, flags))
+        operations = batch._handle
+        flags = lib.STRATA_OWN_REVISION | (0 if sync is None else to_flags(sync=sync, no_sync=not sync))
+        return self._run(lambda: integer(lib.strata_write, self._handle, operations, flags)) or None
 
     @contextlib.contextmanager
     def batch(self, *, sync: bool | None = None) -> Generator[Batch, None, None]:
         """A batch that is written at the end of the `with` block, unless the block raises. See Batch.revision."""
         batch = Batch()
         yield batch
-        batch.revision = self._write_batch(batch, sync, lib.STRATA_OWN_REVISION) or None
+        batch.revision = self.write(batch, sync=sync)
 
     def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: Size = 0) -> int:
         """Puts a dict, pairs or an iterator's records in bounded memory, syncs once, and returns the revision.
@@ -243,20 +241,26 @@ class Db(_core.Db, Reader):
     def txn(self, when: Iterable[Compare] = (), then: Iterable[Operation] = (),
             otherwise: Iterable[Operation] = ()) -> TxnResult:
         """Atomically runs `then` if every compare in `when` holds, and `otherwise` if not."""
-        return cast(TxnResult, self._execute(Txn(when, then, otherwise)))
+        return self._execute_txn(Txn(when, then, otherwise))
 
     def execute(self, operation: Operation) -> Response:
         """Runs one Put, Delete, Range or Txn, with any of its options."""
         if not isinstance(operation, Operation):
             raise TypeError(f"operation must be a Put, Delete, Range or Txn, not {type(operation).__name__}")
-        return self._execute(operation)
+        return self._execute_txn(operation) if isinstance(operation, Txn) else self._execute(operation)
+
+    def _execute_txn(self, txn: Txn) -> TxnResult:
+        result = cast(TxnResult, self._execute(txn))
+        if has_changed(result) or not txn._has_write():
+            return result
+        return TxnResult(None, result.succeeded, result.responses)  # the store's revision is another writer's
 
     def transact(self, function: Callable[[Transaction], T], *, attempts: int = ATTEMPTS) -> T:
         """Runs function(txn) as one serializable transaction, and returns its result.
 
         If another writer changes what it has read, it is called again, so it should have no side effects. If it raises
-        an exception, nothing is written. Raises AbortedError after `attempts` conflicts, or after two in a row that
-        the function has caused by writing outside `txn`.
+        an exception, nothing is written. Raises AbortedError after `attempts` conflicts. A write of the function
+        through the Db, and not through `txn`, raises FailedPreconditionError; see outside_transaction().
         """
         return transact(self, function, attempts)[0]
 
@@ -265,18 +269,19 @@ class Db(_core.Db, Reader):
         (result, txn), _ = transact(self, lambda txn: (refuse_coroutine(function(txn)), txn), attempts)
         return result, txn._revision
 
-    def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None], *, attempts: int = ATTEMPTS) -> int:
+    def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None], *,
+               attempts: int = ATTEMPTS) -> int | None:
         """Stores edit(current value), and starts again if another writer changed the key.
 
         `edit` gets None for a missing key, and returns None to change nothing. The key keeps its lease and deadline.
-        Returns its mod_revision, or raises AbortedError after `attempts` conflicts.
+        Returns the revision of the write, or None without one. Raises AbortedError after `attempts` conflicts.
         """
-        def replace(txn: Transaction) -> int | None:
+        def replace(txn: Transaction) -> bool:
             current = txn.get(key)
             return put_edited(txn, key, current, edit(current.value if current else None))
 
-        unchanged, written = transact(self, replace, update_attempts(attempts), attempts == ATTEMPTS)
-        return written if unchanged is None else unchanged
+        changed, revision = transact(self, replace, update_attempts(attempts))
+        return revision if changed else None
 
     def increment(self, key: Bytes, by: int = 1, *, ttl: Duration | None = None) -> int:
         """Adds to a decimal integer, and returns the sum. A missing key counts as 0, and only then gets `ttl`."""
@@ -392,8 +397,9 @@ class Db(_core.Db, Reader):
         """Keeps each version of a prefix's keys for `age` after it was replaced or deleted, despite compactions.
 
         The rule is stored with the data, and the longest prefix wins. An age of 0 keeps nothing, and "forever"
-        discards nothing for its age. The oldest versions are discarded beyond the budget `max_bytes`, which is 1 GiB
-        if it is 0; "unlimited" sets no budget. Shortening a rule discards immediately.
+        discards nothing for its age. The oldest versions are discarded beyond the budget `max_bytes`; "unlimited" sets
+        none. Without `max_bytes` a rule keeps its budget, and a new one has 1 GiB, or none if its age is "forever".
+        Shortening a rule discards immediately.
         """
         arguments = c_bytes(prefix, "prefix"), *rule_limits(age, max_bytes)
         self._run(lambda: check(lib.strata_keep(self._handle, *arguments)))
@@ -422,16 +428,13 @@ class Db(_core.Db, Reader):
         """Forgets the past versions of a key, a prefix, or up to 1,000 of them, and then works like erase_compacted().
 
         Current values and the history of other keys stay, but watches see a compaction. After an error, call it again.
-        Warns if bytes remain in the store's files, as they do while one of its iterators is open.
-        Also warns after an empty prefix has selected the whole store.
+        Raises FailedPreconditionError if a reader, such as an open iterator, keeps the bytes in the store's files.
+        An empty prefix is refused, except on a prefixed() Db.
         """
-        result = purge(self._handle, key, prefix, keys, prefixes, progress)
-        if prefix is not None and not self._prefix + to_bytes(prefix, "prefix"):
-            warnings.warn("the prefix is empty, so the past of all keys was purged", RuntimeWarning, stacklevel=2)
-        return result
+        return purge(self._handle, key, prefix, keys, prefixes, progress)
 
     def purged_revision(self) -> int:
-        """No purge has removed a later change. If changes() or diff() began before it, they may lack a delete."""
+        """No purge has removed a later change. Without skip_gaps, changes() and diff() cannot continue before it."""
         return self._run(lambda: integer(lib.strata_purged_revision, self._handle))
 
     # Maintenance
