@@ -15,6 +15,7 @@
 #include "engine/keep/table.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
+#include "engine/store/restore.h"
 #include "engine/store/shared_task.h"
 #include "proto/rpc.pb.h"
 #include "server/directory/data_dir.h"
@@ -267,6 +268,33 @@ Status WriteLog(Env* env, const DataPaths& paths, const NewMember& made,
   return wal->Sync();
 }
 
+// Adds the changes that keep all present history readable for Strata's own
+// calls after a compaction of everything. As after a purge, the store saves
+// that history before it erases any, and holds it until users compact.
+Status HoldHistory(const engine::View& view, engine::Batch* batch) {
+  namespace keep = engine::keep;
+  ASSIGN_OR_RETURN(const std::optional<keep::Plan> plan, keep::ReadPlan(view));
+  ASSIGN_OR_RETURN(
+      const Revision compacted,
+      engine::ReadCompaction(view, engine::meta::kScheduledCompact));
+  keep::Policy policy = plan ? plan->policy : keep::Policy();
+  if (policy.holds()) return Status::Ok();
+  policy.purged = std::max(policy.Purged(compacted), Revision());
+  policy.held = {.revision = policy.Base(compacted)};
+  ASSIGN_OR_RETURN(const Revision sealed, engine::SealedRevision(view));
+  if (policy.held.revision == Revision(1)) {
+    policy.held.micros = 0;
+  } else if (policy.held.revision <= sealed) {
+    engine::TimeBlock times;
+    RETURN_IF_ERROR(engine::ReadTimeBlock(view, policy.held.revision, &times));
+    if (const engine::Stamp& stamp = times[policy.held.revision]; stamp.known())
+      policy.held.micros = stamp.micros;
+  }
+  batch->Put(engine::Table::kKept, {&keep::kPolicyRow, 1},
+             keep::EncodeRow(policy));
+  return Status::Ok();
+}
+
 // Takes a raft snapshot at the last entry that the database has applied.
 Status SnapshotAtApplied(Env* env, const DataPaths& paths,
                          const snapshot::Membership& membership, DataDir* dir) {
@@ -333,7 +361,7 @@ std::string ClearedAlarmsNote(const std::vector<std::string>& alarms) {
 }
 
 // Like etcdutl, writes a change without a key at the bumped revision. That sets
-// the store's revision, and all earlier revisions are compacted.
+// the store's revision, and etcd's calls find all earlier revisions compacted.
 Status BumpRevision(engine::Backend* database, Revision revision,
                     engine::Batch* batch) {
   const engine::RevisionKey key({.main = revision}, /*tombstone=*/false);
@@ -341,17 +369,7 @@ Status BumpRevision(engine::Backend* database, Revision revision,
   batch->Put(engine::Table::kMeta, engine::meta::kScheduledCompact, key.view());
   ASSIGN_OR_RETURN(const auto view, database->NewView());
   RETURN_IF_ERROR(engine::StampSkippedTo(*view, revision, batch));
-  // Like any compaction, it ends the history that a purge has saved.
-  namespace keep = engine::keep;
-  ASSIGN_OR_RETURN(std::optional<keep::Plan> plan, keep::ReadPlan(*view));
-  if (!plan || !plan->policy.holds()) return Status::Ok();
-  for (const keep::Sweep& sweep : plan->policy.Release({revision}, revision)) {
-    batch->Put(engine::Table::kKept, keep::SweepRowKey(sweep.id),
-               keep::EncodeRow(sweep));
-  }
-  batch->Put(engine::Table::kKept, {&keep::kPolicyRow, 1},
-             keep::EncodeRow(plan->policy));
-  return Status::Ok();
+  return HoldHistory(*view, batch);
 }
 
 // The log does not lead to the new revision, so a raft snapshot must keep it

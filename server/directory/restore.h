@@ -105,7 +105,8 @@ StatusOr<std::vector<std::string>> ClearAlarms(const engine::View& view,
 std::string ClearedAlarmsNote(const std::vector<std::string>& alarms);
 
 // Adds the changes that move a database to `revision`, which must be above its
-// own, and mark all earlier revisions compacted.
+// own. etcd's calls then find all earlier revisions compacted, which ends old
+// watches. Strata's own calls keep the history.
 Status BumpRevision(engine::Backend* database, Revision revision,
                     engine::Batch* batch);
 

@@ -165,7 +165,6 @@ class Stores(Case):
         self.new_schema()
         result = self.succeeds("import", self.folder / "out.db", "--bump-revision=1000", "--mark-compacted")
         self.assertEqual(result["revision"], expected["revision"] + 1000)
-        self.assertIn(f"the jump to revision {result['revision']} is a compaction", self.stderr)
         instance = self.instance()
         self.assertIn(b"user name is empty", instance.ctl("get", "changed").stderr)
         found = json.loads(instance.must("--user=root:secret", "get", "changed", "--write-out=json"))

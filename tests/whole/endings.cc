@@ -159,8 +159,9 @@ void EndWithRestore(Run* run, const Truth& truth, Env* env,
   }
   CopySite copy(run, truth, env, directory);
   if (keeps_revision) return copy.CheckAll(std::nullopt);
-  // The restore has skipped far ahead in revisions, and compacted there. So for
-  // keys without a rule, only the current value can be read.
+  // The restore has skipped far ahead in revisions, which compacts for etcd's
+  // calls. The model cannot follow the jump, so it expects only the history
+  // that a compaction would leave.
   copy.truth().Add({.revision = truth.revision() + 1}, run->Now());
   copy.truth().Compact(truth.revision() + 1);
   CheckPresent(copy.scene(), {});

@@ -8,7 +8,6 @@
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/live/patience.h"
-#include "cmd/utl/common/dropped_history.h"
 #include "server/promote_call.h"
 
 namespace strata::ctl {
@@ -74,8 +73,6 @@ line::Outcome PromoteStandby(Context& context,
                << ", and continued at revision " << response->first_revision
                << ".\n";
   context.out->flush();
-  if (response->first_revision > response->last_revision)
-    *context.err << utl::DroppedHistoryNote(Revision(response->first_revision));
   // A restart of the member loses them.
   *context.err << (response->remarks.empty() ? first_remarks
                                              : response->remarks);
@@ -95,16 +92,15 @@ void AddStandby(Command* root) {
                      "Promote even if the archive cannot be read to its end, "
                      "or the primary is still archiving");
   promote->flags.Add("keep-revision", &options->request.keep_revision,
-                     "Continue at the standby's revision and keep the history; "
-                     "clients may then see a revision twice");
+                     "Do not move the revision ahead; only safe if no client "
+                     "has seen a later one");
   promote->flags.Add("wait", &options->wait,
                      "How long to wait for the promotion to finish");
   promote->notes =
       "Stop the primary first. The standby applies the rest of the archive,\n"
       "moves its revision beyond any that the primary gave out, and restarts\n"
-      "as a cluster of one member. That drops the history that no rule of\n"
-      "`keep` covers. Repeating the command is safe. Ctrl-C cancels a\n"
-      "promotion that has not begun yet. Example\n"
+      "as a cluster of one member. Repeating the command is safe. Ctrl-C\n"
+      "cancels a promotion that has not begun yet. Example\n"
       "  standby promote --endpoints standby:2379";
   promote->run = [options](Context& context) {
     return SuggestUser(PromoteStandby(context, *options));

@@ -8,7 +8,6 @@
 #include "base/logger.h"
 #include "base/posix/owner.h"
 #include "cmd/ctl/commands.h"
-#include "cmd/utl/common/dropped_history.h"
 #include "cmd/utl/snapshot/snapshot_restore.h"
 #include "cmd/utl/utl.h"
 
@@ -59,8 +58,6 @@ line::Outcome Restore(Context& context, server::RestoreOptions* options) {
                << made.revision.value() << "\n"
                << server::ClearedAlarmsNote(made.cleared_alarms)
                << RootOwnerNote(context.env, made.data_dir, options->wal_dir);
-  if (options->mark_compacted)
-    *context.err << utl::DroppedHistoryNote(made.revision);
   return {};
 }
 

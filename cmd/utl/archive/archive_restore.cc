@@ -16,7 +16,6 @@
 #include "cmd/text/point_in_time.h"
 #include "cmd/utl/archive/archive_session.h"
 #include "cmd/utl/archive/commands.h"
-#include "cmd/utl/common/dropped_history.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/snapshot/snapshot_restore.h"
 #include "server/directory/identity.h"
@@ -339,8 +338,6 @@ class ArchiveRestore {
       const int64_t millis = (session_.WallNow() - began_) / 1'000'000;
       fields["seconds"] = static_cast<double>(millis) / 1000;
     }
-    if (origin_.new_revision > end.revision)
-      *context_.err << DroppedHistoryNote(origin_.new_revision);
     PrintFields(context_, fields);
   }
 
@@ -358,10 +355,9 @@ class ArchiveRestore {
 };
 
 constexpr char kArchiveRestoreNotes[] =
-    "Restores keys, kept history, leases and users; by default the latest.\n"
-    "The revision moves a billion beyond any in the archive, and earlier ones\n"
-    "are marked compacted, so that watchers and caches resynchronize. The\n"
-    "result appears whole or not at all. Example:\n\n"
+    "Restores keys, history, leases and users; by default the latest. The\n"
+    "revision moves a billion beyond any in the archive, so that watchers and\n"
+    "caches resynchronize. The result appears whole or not at all. Example:\n\n"
     "  stratautl archive restore s3://backups/prod --data-dir new.etcd \\\n"
     "    --to \"10 minutes ago\"\n\n"
     "Without --initial-cluster, the result is a cluster of one member. For\n"
@@ -401,8 +397,8 @@ void AddArchiveRestoreFlags(ArchiveRestoreOptions* options,
   flags->Add("dry-run", &options->dry_run,
              "Show what would be restored, and write nothing");
   flags->Add("keep-revision", &options->keep_revision,
-             "Keep the revision and the history; only safe if no client has "
-             "seen a later revision");
+             "Do not move the revision ahead; only safe if no client has seen "
+             "a later one");
   flags->Add("new-revision", &options->new_revision,
              "The revision to move to (default: at least a billion above any "
              "in the archive)");

@@ -8,7 +8,6 @@
 #include "base/random.h"
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/line/postgres_log.h"
-#include "cmd/utl/common/dropped_history.h"
 #include "cmd/utl/common/target.h"
 #include "engine/backends/btree_backend.h"
 #include "plugins/postgres/conninfo.h"
@@ -110,8 +109,6 @@ Status Transfer::Import(server::RestoreOptions source, server::SeedOptions seed,
                    server::SeedLog(database.get(), log_.get(), seed));
   HideProgress();
   *context_.err << server::ClearedAlarmsNote(restored.cleared_alarms);
-  if (source.mark_compacted)
-    *context_.err << DroppedHistoryNote(seeded.revision);
   if (seeded.repeated) {
     *context_.err << "note: an earlier run has already imported this data\n";
   }

@@ -5,7 +5,6 @@
 #include "base/bytes.h"
 #include "base/long_step.h"
 #include "base/posix/owner.h"
-#include "cmd/utl/common/dropped_history.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/progress.h"
 #include "cmd/utl/snapshot/commands.h"
@@ -58,8 +57,6 @@ line::Outcome Restore(const Context& context, RestoreArguments options) {
   *context.err << server::ClearedAlarmsNote(made.cleared_alarms)
                << RootOwnerNote(context.env, made.data_dir,
                                 options.restore.wal_dir);
-  if (options.restore.mark_compacted)
-    *context.err << DroppedHistoryNote(made.revision);
   PrintFields(context, {{"data_dir", made.data_dir},
                         {"name", options.restore.name},
                         {"member_id", HexId(made.member.value())},

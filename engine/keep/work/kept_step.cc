@@ -238,6 +238,8 @@ StatusOr<bool> KeptStep::Save() {
 // Saves the versions of `key` that have ended in (after, target]. It goes from
 // the newest to the oldest, which is the order of the table.
 StatusOr<bool> KeptStep::SaveKey(std::string_view key, Revision after) {
+  // The rows with which restores skip revisions have no key, and no history.
+  if (key.empty()) return true;
   if (!editor_.Accepts(key)) return false;
   ASSIGN_OR_RETURN(std::optional<KeyState> next,
                    rows_.Last(key, at_.change == ChangeId() ? EndOf(at_.target)
