@@ -213,7 +213,7 @@ class EmbeddedTest(KeepTests, stores.Case):
         self.db.close()
         self.assertFalse(is_stored())
 
-    def test_a_restore_erases_what_was_purged_and_ends_what_that_saved(self) -> None:
+    def test_a_restore_erases_what_was_purged_and_keeps_what_that_saved(self) -> None:
         for compression in "none", "zstd":
             (folder := self.folder / compression / "archive").mkdir(parents=True)
             with strata.open(folder.parent / "old", archive_url=folder.as_uri(), compression=compression) as db:
@@ -226,7 +226,7 @@ class EmbeddedTest(KeepTests, stores.Case):
             strata.restore(folder.as_uri(), new := folder.parent / "new")
             self.assertFalse([path for path in new.rglob("*") if path.is_file() and b"hunter2" in path.read_bytes()])
             with strata.open(new) as db:
-                self.assertEqual([b"2"], [change.value for change in db.history(b"other")])
+                self.assertEqual([b"2", b"1"], [change.value for change in db.history(b"other")])
 
     def test_an_uncounted_range_of_the_past_stops_at_its_limit(self) -> None:
         self.db.keep(b"", age=YEAR)

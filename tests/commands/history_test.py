@@ -144,30 +144,23 @@ class OnStrata(Case):
             with self.subTest(arguments):
                 self.assertIn(error, self.ctl(*arguments, status=status))
 
-    def test_times_before_a_restore_that_skipped_revisions(self):
-        self.check_skipped_revisions(STRATAUTL, rf"1002 \({TIME}\)",
-                                     r"has been compacted: the history (of the key \S+ )?begins at revision 1002 \(")
-
     def test_times_before_a_restore_by_etcd_that_skipped_revisions(self):
         """The new revision has no time."""
-        self.check_skipped_revisions(server.ETCDUTL_3_5, "1002", "The revisions before 1002 have been compacted")
-
-    def check_skipped_revisions(self, restorer, revision, refusal):
         root = self.serve().root
         self.ctl("put", "k", "old")
         self.ctl("snapshot", "save", root / "s.db")
-        self.check(run(restorer, "snapshot", "restore", root / "s.db", "--data-dir", root / "restored",
+        self.check(run(server.ETCDUTL_3_5, "snapshot", "restore", root / "s.db", "--data-dir", root / "restored",
                        "--bump-revision", 1000, "--mark-compacted"), 0)
         self.serve(data_dir=root / "restored")
         self.assertEqual(self.log("k", "--since", "1h"), [(2, "added", "k")])
         self.ctl("put", "k", "new")
         done = run(STRATACTL, "--endpoints", self.endpoint, PATIENT, "history", "k", "--since", "1h")
         self.assertRegex(self.check(done, 0), f"^1003  {TIME}  -         changed  k\n2 +{TIME}  - +added    k\n$")
-        self.assertRegex(done.stderr, f"^Note: the changes up to revision {revision} have been compacted\n{MORE}$")
+        self.assertRegex(done.stderr, f"^Note: the changes up to revision 1002 have been compacted\n{MORE}$")
         for command in ("get k --at 1h", "diff --from 1h", "history --until 1h", "undo --all --to-time 1h"):
             with self.subTest(command):
                 error = self.ctl(*command.split(), status=1)
-                self.assertRegex(error, refusal)
+                self.assertIn("The revisions before 1002 have been compacted", error)
                 self.assertNotIn("read by revision", error)
 
     def test_since_does_not_guess_the_times_of_etcd(self):
