@@ -105,6 +105,7 @@ Survivor DescribeSurvivor(const QuorumDeps& deps) {
       .refused = isolation.refused,
       .damage = node.CheckDamage().message(),
       .auto_rejoin = deps.options->node.auto_rejoin};
+  survivor.keeps_history = true;
   survivor.peer_urls = deps.options->node.initial_advertise_peer_urls;
   survivor.data = server::rejoin::DescribeData(node);
   survivor.recovery_id = deps.options->recovery_id;

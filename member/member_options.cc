@@ -252,7 +252,7 @@ StatusOr<ServerOptions> ToServerOptions(const std::string& directory,
   server.recovery_id = options.recovery_id;
   server.recovery_discard_later_commits =
       options.recovery_discard_later_commits;
-  server.recovery_skip_revisions = options.recovery_skip_revisions;
+  server.restore.keep_revision = options.keep_revision;
   if (options.restore_from_archive) {
     RETURN_IF_ERROR(Require(!options.ignore_archived_data,
                             "ignore_archived_data",

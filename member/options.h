@@ -65,7 +65,7 @@ struct RestoreSource {
   bool time_is_local = false;
   std::optional<int64_t> to_index = {};
   std::optional<int64_t> new_revision = {};
-  bool keep_revision = false;
+  bool keep_revision = false;  // also in a recovery
 
   bool any() const { return !snapshot.empty() || !archive.empty(); }
   bool has_point() const {
@@ -109,7 +109,6 @@ struct ServerOptions {
   std::string recover_from = {};
   std::string recovery_id = {};
   bool recovery_discard_later_commits = false;  // of the other members
-  bool recovery_skip_revisions = false;
   // Off: snapshots are sent at node.snapshot_send.bytes_per_second.
   bool adapt_snapshot_rate = true;
   // If set, the server is an instance of a shared log, and has no peers. Each

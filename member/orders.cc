@@ -49,7 +49,7 @@ Status CheckRestoreSource(const RestoreSource& source) {
   }
   if (source.keep_revision && source.new_revision) {
     return InvalidArgumentError(
-        "set only one of --restore-keep-revision and --restore-new-revision");
+        "set only one of --keep-revision and --new-revision");
   }
   return Status::Ok();
 }
@@ -174,7 +174,7 @@ StatusOr<ServerOptions> WithOrder(ServerOptions options,
   options.recovery_id = order.id;
   // The command has compared the logs, and the operator has confirmed it.
   options.recovery_discard_later_commits = true;
-  options.recovery_skip_revisions = order.skip_revisions;
+  options.restore.keep_revision = !order.skip_revisions;
   options.bootstrap = {};
   node.auto_rejoin = true;
   node.force_new_cluster = false;

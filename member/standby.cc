@@ -357,7 +357,7 @@ Status StandbyServer::Commit(const server::PromoteRequest& request) {
   node_->store()->Flush(
       [flushed](Status status) { flushed->set_value(std::move(status)); });
   RETURN_IF_ERROR(flushed->get_future().get());
-  const Revision new_revision = archive::RevisionBeyond(highest);
+  const Revision new_revision = server::RevisionBeyond(highest);
   if (!request.keep_revision) {
     const Status reserved = safe.code() == Code::kUnavailable
                                 ? safe

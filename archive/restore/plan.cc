@@ -12,7 +12,6 @@
 namespace strata::archive {
 namespace {
 
-constexpr int64_t kRevisionMargin = 1'000'000'000;
 
 // A target within the entries from `first` to before `limit`, whose times do
 // not go back. Earlier entries come before it, and later ones are beyond it.
@@ -273,13 +272,6 @@ Status WithLastPoint(const Status& error, const Position& last) {
   return error.WithMessage(
       error.message() + "; the last point before it that can be restored is " +
       PositionText(last));
-}
-
-// Rounding keeps the result the same while a few more revisions are archived.
-Revision RevisionBeyond(Revision highest) {
-  const int64_t margins = std::min(highest.value() / kRevisionMargin + 2,
-                                   INT64_MAX / kRevisionMargin);
-  return Revision(margins * kRevisionMargin);
 }
 
 }  // namespace strata::archive

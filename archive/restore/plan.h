@@ -63,10 +63,6 @@ bool EndsTimeline(const Status& status);
 // Adds the last point that can be restored to such an error.
 Status WithLastPoint(const Status& error, const Position& last);
 
-// The revision for a new cluster: a round number, at least a billion
-// above `highest`, such as Catalog::HighestRevision().
-Revision RevisionBeyond(Revision highest);
-
 }  // namespace strata::archive
 
 #endif  // STRATA_ARCHIVE_RESTORE_PLAN_H_

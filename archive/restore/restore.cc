@@ -130,7 +130,7 @@ StatusOr<Restored> RestoreArchive(const Archive& archive,
     options.Warn(FailedPreconditionError(warning));
   }
   const Revision highest = catalog.HighestRevision();
-  const Revision next = request.new_revision.value_or(RevisionBeyond(highest));
+  const Revision next = request.new_revision.value_or(server::RevisionBeyond(highest));
   if (next != Revision() && next <= highest) {
     return InvalidArgumentError("the new revision must be above " +
                                 std::to_string(highest.value()) +

@@ -16,8 +16,8 @@
 // whole and durable, or not at all: they work in a temporary directory, which
 // the next attempt removes if the process was killed.
 //
-// Unless `new_revision` is 0, the store moves to that revision, and all earlier
-// ones are marked compacted. It is recorded in the archive, so that no other
+// Unless `new_revision` is 0, the store moves to that revision, as by
+// server::BumpRevision. It is recorded in the archive, so that no other
 // restore takes it. If that fails, ReplayOptions::warn gets the error.
 namespace strata::archive {
 
@@ -33,7 +33,7 @@ struct RestoreRequest {
   Target target = {};
   std::string time_option = {};  // what the user calls Target::time
   int64_t now = 0;               // nanoseconds since 1970
-  // Unset: beyond any in the archive. 0: the revision and history are kept.
+  // Unset: beyond any in the archive. 0: the revision is kept.
   std::optional<Revision> new_revision = std::nullopt;
   server::RestoreOptions member = {};
 };

@@ -406,8 +406,9 @@ TEST_F(RestoreTest, TwoCopiesThatBothAppendedAreReported) {
 
 // kubernetes#118501
 TEST_F(RestoreTest, TheNewRevisionIsBeyondAnyThatWasGivenOut) {
-  EXPECT_EQ(RevisionBeyond(Revision(5)), Revision(2'000'000'000));
-  EXPECT_EQ(RevisionBeyond(Revision(2'999'999'999)), Revision(4'000'000'000));
+  EXPECT_EQ(server::RevisionBeyond(Revision(5)), Revision(2'000'000'000));
+  EXPECT_EQ(server::RevisionBeyond(Revision(2'999'999'999)),
+            Revision(4'000'000'000));
   ASSERT_TRUE(store_->Delete(PutAndCut("a").ToString()).ok());
   EXPECT_EQ(ReadCatalog(archive_)->HighestRevision(), Revision(2));
   const TestSource restored(

@@ -511,7 +511,7 @@ StatusOr<MemberOptions> ParseMemberOptions(const char* const* settings) {
       {"recovery_discard_later_commits",
        &member.recovery_discard_later_commits},
       {"recovery_id", &member.recovery_id},
-      {"recovery_skip_revisions", &member.recovery_skip_revisions},
+      {"keep_revision", &member.keep_revision},
       {"restore_from_archive", &member.restore_from_archive},
       {"snapshot_count", &member.snapshot_count},
   });
@@ -565,9 +565,9 @@ StatusOr<RepairOptions> ParseRepairOptions(const char* const* settings) {
       {"directory_mode", OctalMode{&repair.directory_mode}},
       {"disable_auth", &repair.disable_auth},
       {"file_mode", OctalMode{&repair.file_mode}},
+      {"keep_revision", &repair.keep_revision},
       {"max_listed", &repair.max_listed},
       {"quorum_lost", &repair.quorum_lost},
-      {"skip_revisions", &repair.skip_revisions},
       {"wal_dir", &repair.wal_dir},
   };
   RETURN_IF_ERROR(Apply(settings, setters));

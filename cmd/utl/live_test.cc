@@ -123,7 +123,8 @@ TEST_F(LiveTest, StatusIncludesTheLog) {
 TEST_F(LiveTest, SnapshotSaveIncludesTheLog) {
   Output({"snapshot", "save", "live.db", "--data-dir", kData});
   Output({"snapshot", "status", "live.db"});
-  Output({"snapshot", "restore", "live.db", "--data-dir", "restored"});
+  Output({"snapshot", "restore", "live.db", "--data-dir", "restored",
+          "--keep-revision"});
   EXPECT_EQ(Output({"db", "hash", "restored"}), Output({"db", "hash", kData}));
   EXPECT_NE(RunLine(&env_, {"snapshot", "save", "live.db"}).code, 0);
 }

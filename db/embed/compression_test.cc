@@ -79,7 +79,9 @@ TEST_F(DbCompressionTest, ARestoreCompresses) {
   ASSERT_EQ(Open({})->Snapshot("/backup"), Status::Ok());
   ASSERT_EQ(env_.RemoveAll("/store"), Status::Ok());
   ASSERT_TRUE(RestoreBackup("/backup", "/store",
-                            {.env = &env_, .compression = Compression::kZstd})
+                            {.keep_revision = true,
+                             .env = &env_,
+                             .compression = Compression::kZstd})
                   .ok());
   const auto db = Open({});
   EXPECT_LT(db->GetStats()->live_bytes, plain / 4);

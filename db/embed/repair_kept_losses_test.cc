@@ -66,7 +66,9 @@ TEST_F(RepairLossesTest, OneBitOfABackupDoesNotCostItsPageOfKeptHistory) {
   CHECK_OK(db->Snapshot("/backup"));
   FlipBitOfKeptRow({&engine::keep::kJournalRow, 1}, "/backup");
 
-  EXPECT_FALSE(RepairStore("/backup", "/new", {.env = &env_})->complete);
+  EXPECT_FALSE(
+      RepairStore("/backup", "/new", {.keep_revision = true, .env = &env_})
+          ->complete);
   const auto repaired = Open("/new");
   EXPECT_EQ(repaired->ListKeepRules()->size(), 2U);
   EXPECT_EQ(RangeAt(repaired.get(), "conf", Revision(2)), "conf=first ");
@@ -243,7 +245,9 @@ class LostRulesTest : public RepairLossesTest {
 };
 
 TEST_F(LostRulesTest, TheReplayDoesNotDiscardTheIntactVersions) {
-  CHECK_OK(RepairStore("/old", "/new", {.disable_auth = true, .env = &env_}));
+  CHECK_OK(
+      RepairStore("/old", "/new",
+                  {.disable_auth = true, .keep_revision = true, .env = &env_}));
   const auto db = Open("/new");
   const auto found = db->Get("conf/a", first_put_);
   ASSERT_EQ(found.status(), Status::Ok());
@@ -259,14 +263,18 @@ TEST_F(LostRulesTest, ALostEntryMayHaveBeenAPurge) {
       env_.FlipBit(wal + name, at, 0);
   }
   const RepairReport report =
-      RepairStore("/old", "/new", {.disable_auth = true, .env = &env_}).value();
+      RepairStore("/old", "/new",
+                  {.disable_auth = true, .keep_revision = true, .env = &env_})
+          .value();
   EXPECT_TRUE(std::ranges::any_of(report.warnings, [](const auto& warning) {
     return warning.find("purge or change of a rule") != std::string::npos;
   }));
 }
 
 TEST_F(LostRulesTest, NoFloorGetsTheTimeOfAnEarlierEntry) {
-  CHECK_OK(RepairStore("/old", "/new", {.disable_auth = true, .env = &env_}));
+  CHECK_OK(
+      RepairStore("/old", "/new",
+                  {.disable_auth = true, .keep_revision = true, .env = &env_}));
   const auto rules = Open("/new")->ListKeepRules().value();
   ASSERT_FALSE(rules.empty());
   for (const KeptPrefix& rule : rules) {
@@ -290,7 +298,9 @@ TEST_F(RepairLossesTest, ADeleteWithoutItsPutProvesACompaction) {
   WipePagesWith("alarm");
   for (const size_t meta : {0, 1}) WipePage(meta);
 
-  CHECK_OK(RepairStore("/old", "/new", {.disable_auth = true, .env = &env_}));
+  CHECK_OK(
+      RepairStore("/old", "/new",
+                  {.disable_auth = true, .keep_revision = true, .env = &env_}));
   EXPECT_EQ(RangeAt(Open("/new").get(), "password", later), "refused");
 }
 

@@ -194,7 +194,8 @@ TEST_F(RepairLossesTest, AResultThatFailsItsCheckIsNotInstalled) {
       return true;
     };
     const Status failed =
-        RepairStore("/old", "/new", {.progress = inject, .env = &env_})
+        RepairStore("/old", "/new",
+                    {.keep_revision = true, .progress = inject, .env = &env_})
             .status();
     EXPECT_EQ(failed.code(), Code::kInternal);
     EXPECT_NE(failed.message().find("fails its own check"), std::string::npos)

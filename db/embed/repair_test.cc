@@ -121,19 +121,18 @@ TEST(RepairTest, TheIndexNamesExactlyTheLostKeys) {
   EXPECT_EQ(got.leases, victim.truth.leases);
 
   const RepairReport brief =
-      RepairStore("/old", "/brief",
-                  {.skip_revisions = true, .max_listed = 1, .env = env.get()})
+      RepairStore("/old", "/brief", {.max_listed = 1, .env = env.get()})
           .value();
   EXPECT_EQ(brief.lost_keys.size(), 1u);
   EXPECT_EQ(brief.lost_key_count, report.lost_key_count);
   EXPECT_EQ(brief.lost_revisions.at(0).last, report.lost_revisions.back().last);
-  EXPECT_EQ(victim.Open(env.get(), "/brief")->revision(),
-            report.revision + 1'000'000'000);
-  // The change that records the skip is not a key.
+  EXPECT_EQ(victim.Open(env.get(), "/brief")->revision(), brief.revision);
   EXPECT_EQ(victim.Open(env.get(), "/brief")->GetStats()->keys,
             static_cast<int64_t>(report.keys));
-  EXPECT_EQ(RepairStore("/brief", "/again", {.env = env.get()})->keys,
-            report.keys);
+  EXPECT_EQ(
+      RepairStore("/brief", "/again", {.keep_revision = true, .env = env.get()})
+          ->keys,
+      report.keys);
 }
 
 void RemoveDictionaryFiles(Env* env) {
@@ -152,9 +151,10 @@ TEST(RepairTest, TheCopiesOfDictionariesFollowAShrinkAndARestore) {
   ASSERT_EQ(copies.Read().size(), 1u);
   EXPECT_FALSE(before.contains(copies.Read().begin()->first));
   CHECK_OK(db->Snapshot("/backup"));
-  CHECK_OK(
-      RestoreBackup("/backup", "/copy",
-                    {.env = env.get(), .compression = Compression::kZstd}));
+  CHECK_OK(RestoreBackup("/backup", "/copy",
+                         {.keep_revision = true,
+                          .env = env.get(),
+                          .compression = Compression::kZstd}));
   EXPECT_FALSE(
       btree::DictionaryFiles(env.get(), "/copy/member/snap/db").Read().empty());
 }
@@ -281,7 +281,8 @@ TEST(RepairTest, ALaterEqualPutDoesNotHideTheWritesBeforeIt) {
       CHECK_OK(db->Put("price", std::string(200, 'o')));
     CHECK_OK(db->Put("job", "done"));
     CHECK_OK(db->Snapshot("/backup"));
-    CHECK_OK(RestoreBackup("/backup", "/old", {.env = &env}));
+    CHECK_OK(
+        RestoreBackup("/backup", "/old", {.keep_revision = true, .env = &env}));
     const std::string first_run = WithoutRootPages(&env);
     db = OpenOn(&env, "/old").value();
     CHECK_OK(db->Put("price", "new"));
@@ -303,7 +304,8 @@ TEST(RepairTest, ALogWithoutWritesStillShowsTheEnd) {
       CHECK_OK(db->Put(std::to_string(i), std::string(1800, 'v')));
     if (restored) {
       CHECK_OK(db->Snapshot("/backup"));
-      CHECK_OK(RestoreBackup("/backup", "/old", {.env = &env}));
+      CHECK_OK(RestoreBackup("/backup", "/old",
+                             {.keep_revision = true, .env = &env}));
       db = OpenOn(&env, "/old").value();
     }
     const Contents truth = Contents::Of(db.get()).value();
@@ -374,10 +376,12 @@ TEST(RepairTest, ALostVersionIsAGapAndNoUndoDeletesForIt) {
   for (int i = 0; i < 2500; ++i) CHECK_OK(db->Put("other", ""));
   const auto first_time = db->History("conf").value().back().time;
   CHECK_OK(db->Snapshot("/backup"));
-  CHECK_OK(RestoreBackup("/backup", "/old", {.env = &env}));
+  CHECK_OK(
+      RestoreBackup("/backup", "/old", {.keep_revision = true, .env = &env}));
   CHECK_OK(OpenOn(&env, "/old").value()->Close());
   WipePagesWith(&env, "ann's");
-  const auto report = RepairStore("/old", "/new", {.env = &env}).value();
+  const auto report =
+      RepairStore("/old", "/new", {.keep_revision = true, .env = &env}).value();
   ASSERT_EQ(report.lost_versions.size(), 1u);
   EXPECT_EQ(report.lost_versions[0].key, "conf");
   EXPECT_EQ(report.complete_revision, Revision(2));
@@ -401,7 +405,7 @@ TEST(RepairTest, ALostVersionIsAGapAndNoUndoDeletesForIt) {
   EXPECT_TRUE(remnants[0].description.starts_with("/new/repair-report.json"));
   EXPECT_FALSE(db->Get("conf", Revision(2)).value().has_value());
   db = nullptr;
-  CHECK_OK(RepairStore("/new", "/whole", {.env = &env}));
+  CHECK_OK(RepairStore("/new", "/whole", {.keep_revision = true, .env = &env}));
   db = OpenOn(&env, "/whole").value();
   EXPECT_TRUE(db->Purge({"other"}).value().remnants.empty());
 }
@@ -420,15 +424,20 @@ TEST(RepairTest, ABackupFileIsRepairedWithoutALog) {
     EXPECT_GT(report.keys, victim.truth.values.size() / 2);
   }
   CHECK_OK(WriteFileAtomically(env.get(), "/text", std::string(9000, 't')));
-  EXPECT_EQ(RepairStore("/text", "/new", {.env = env.get()}).status().code(),
-            Code::kInvalidArgument);
+  EXPECT_EQ(
+      RepairStore("/text", "/new", {.keep_revision = true, .env = env.get()})
+          .status()
+          .code(),
+      Code::kInvalidArgument);
 }
 
 TEST(RepairTest, ADiscardedEndOfTheLogIsNamed) {
   const Victim victim(7, {.crashed = true});
   const auto env = victim.Copy();
-  EXPECT_FALSE(Warns(RepairStore("/old", "/whole", {.env = env.get()}).value(),
-                     "discarded"));
+  EXPECT_FALSE(Warns(
+      RepairStore("/old", "/whole", {.keep_revision = true, .env = env.get()})
+          .value(),
+      "discarded"));
   std::vector<std::string> names = env->List("/old/member/wal").value();
   std::erase_if(
       names, [](const std::string& name) { return !name.ends_with(".wal"); });
@@ -436,13 +445,16 @@ TEST(RepairTest, ADiscardedEndOfTheLogIsNamed) {
   const size_t end = BytesOf(env.get(), path).find_last_not_of('\0');
   Patch(env.get(), path, (end / 512 - 1) * 512, std::string(1024, '\0'));
   const RepairReport synced =
-      RepairStore("/old", "/damaged", {.env = env.get()}).value();
+      RepairStore("/old", "/damaged", {.keep_revision = true, .env = env.get()})
+          .value();
   EXPECT_FALSE(synced.complete);
   EXPECT_TRUE(synced.faults.at(0).contains(path + " offset"));
   // After a power loss, nothing may show that the end was synced.
   CHECK_OK(env->Remove("/old/member/wal/0.synced"));
-  EXPECT_TRUE(Warns(RepairStore("/old", "/new", {.env = env.get()}).value(),
-                    "bytes at " + path));
+  EXPECT_TRUE(Warns(
+      RepairStore("/old", "/new", {.keep_revision = true, .env = env.get()})
+          .value(),
+      "bytes at " + path));
 }
 
 TEST(RepairTest, WhatADamagedLeafStillServesComesBack) {
@@ -478,8 +490,9 @@ TEST(RepairTest, KeptVersionsComeBackAndALostOneIsNotAnAbsentKey) {
     CHECK_OK(db->Compact(db->revision()));
     CHECK_OK(db->Shrink());
     CHECK_OK(db->Snapshot("/backup"));
-    CHECK_OK(
-        RestoreBackup("/backup", "/old", {.env = &source}));  // without a log
+    CHECK_OK(RestoreBackup(
+        "/backup", "/old",
+        {.keep_revision = true, .env = &source}));  // without a log
   }
   const auto file = btree::Inspection::Open(&source, kDamagedDb).value();
   std::vector<uint64_t> pages;  // the root, and then the leaf with the rules
@@ -494,7 +507,9 @@ TEST(RepairTest, KeptVersionsComeBackAndALostOneIsNotAnAbsentKey) {
        {pages[0], pages[1], pages[2], pages[3], pages.back()}) {
     const auto env = source.AfterPowerLoss(PowerLoss::Everything());
     Patch(env.get(), kDamagedDb, page * kPage, std::string(64, 'x'));
-    const auto report = RepairStore("/old", "/new", {.env = env.get()}).value();
+    const auto report =
+        RepairStore("/old", "/new", {.keep_revision = true, .env = env.get()})
+            .value();
     EXPECT_FALSE(report.complete);
     // The first two pages of kept history lead to the rules. Losing a page of
     // the journal, which only lists the kept changes, loses no version.
@@ -536,10 +551,12 @@ TEST(RepairTest, WithoutAnIndexTheJournalNamesALostKey) {
   CHECK_OK(db->Compact(db->revision()));
   CHECK_OK(db->Shrink());
   CHECK_OK(db->Snapshot("/backup"));
-  CHECK_OK(RestoreBackup("/backup", "/old", {.env = &env}));
+  CHECK_OK(
+      RestoreBackup("/backup", "/old", {.keep_revision = true, .env = &env}));
   CHECK_OK(env.RemoveAll("/old/member/index"));
   WipePagesWith(&env, "d's current");
-  const auto report = RepairStore("/old", "/new", {.env = &env}).value();
+  const auto report =
+      RepairStore("/old", "/new", {.keep_revision = true, .env = &env}).value();
   EXPECT_TRUE(Lists(report.lost_keys, "d"));
   EXPECT_FALSE(Lists(report.lost_keys, "c"));
   EXPECT_EQ(report.keys + report.lost_key_count, 6U);
@@ -566,7 +583,8 @@ TEST(RepairTest, BufferedVersionsComeBackWithoutTheirLayout) {
           [&] { return db->ListKeepRules().value().at(0).versions == i - 2; }));
     }
     CHECK_OK(db->Snapshot("/backup"));
-    CHECK_OK(RestoreBackup("/backup", "/old", {.env = &env}));
+    CHECK_OK(
+        RestoreBackup("/backup", "/old", {.keep_revision = true, .env = &env}));
   }
   const auto file = btree::Inspection::Open(&env, kDamagedDb).value();
   std::vector<uint64_t> pages;
@@ -577,7 +595,9 @@ TEST(RepairTest, BufferedVersionsComeBackWithoutTheirLayout) {
           pages.push_back(visit.id.value());
       });
   Patch(&env, kDamagedDb, pages.at(1) * kPage, std::string(64, 'x'));
-  EXPECT_FALSE(RepairStore("/old", "/new", {.env = &env}).value().complete);
+  EXPECT_FALSE(RepairStore("/old", "/new", {.keep_revision = true, .env = &env})
+                   .value()
+                   .complete);
   const auto db = OpenOn(&env, "/new").value();
   EXPECT_EQ(db->History("key").value().size(), 219U);
   CHECK_OK(db->Shrink());

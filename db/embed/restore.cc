@@ -106,9 +106,7 @@ class BackupRestore {
     ASSIGN_OR_RETURN(const Revision revision, RevisionOfSnapshot(env_, path));
     server::RestoreOptions member = member_;
     member.snapshot = path;
-    if (!options_.keep_revision.value_or(true)) {
-      member.new_revision = archive::RevisionBeyond(revision);
-    }
+    member.keep_revision = options_.keep_revision;
     ASSIGN_OR_RETURN(const server::RestoredMember made,
                      server::RestoreSnapshot(env_, member, Logger::Null()));
     WarnOfAlarms(made.cleared_alarms);
@@ -130,7 +128,7 @@ class BackupRestore {
       request.target.time =
           Duration(options_.to_time->time_since_epoch()).count();
     }
-    if (options_.keep_revision.value_or(false)) request.new_revision.emplace();
+    if (options_.keep_revision) request.new_revision.emplace();
     ASSIGN_OR_RETURN(
         const archive::Restored restored,
         archive::RestoreArchive(

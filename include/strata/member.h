@@ -116,9 +116,10 @@ struct MemberOptions {
   bool ignore_archived_data = false;
   // With recover_from: gives up the later writes of other members.
   bool recovery_discard_later_commits = false;
-  // With recover_from: moves the revision a billion ahead, so that those of
-  // lost writes are not used again. This compacts the whole history.
-  bool recovery_skip_revisions = false;
+  // A recovery, a forced new cluster and a restore move the revision a billion
+  // ahead, so that those of lost writes are not used again. This prevents that,
+  // and is safe only if no client has seen a lost write.
+  bool keep_revision = false;
 
   // Records the calls of clients at `client_url`, but not the program's own.
   AuditOptions audit = {};

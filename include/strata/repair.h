@@ -30,9 +30,10 @@ struct RepairOptions {
   // Turns authentication off in the result. Required if it may have been on,
   // and the user root is lost.
   bool disable_auth = false;
-  // Moves the revision at least a billion ahead and compacts the history, so
-  // that watchers and caches notice lost writes.
-  bool skip_revisions = false;
+  // If writes may be lost without a trace, the revision moves at least a
+  // billion ahead, so that watchers and caches notice. This prevents that, and
+  // is safe only if nothing remembers those writes.
+  bool keep_revision = false;
   // The length of each list of keys or revisions in the report.
   uint64_t max_listed = 100'000;
   // Called often, on another thread, while RepairStore waits. Returning false

@@ -24,12 +24,10 @@ struct RestoreBackupOptions {
   // the error then lists them.
   std::string timeline = {};
 
-  // If true, the store keeps the backup's revision and history. That is safe
-  // only if nothing remembers a later revision. If false, it moves at least a
-  // billion beyond the backup, and earlier revisions are compacted, so that
-  // watchers and caches notice the restore. Unset, as in stratautl: true for a
-  // snapshot, and false for an archive.
-  std::optional<bool> keep_revision = std::nullopt;
+  // By default the revision moves at least a billion beyond the backup's, so
+  // that watchers and caches notice the restore. The history stays. Keeping the
+  // revision is safe only if nothing remembers a later one.
+  bool keep_revision = false;
 
   // As in ArchiveOptions.
   std::string archive_key_file = {};

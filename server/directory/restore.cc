@@ -32,6 +32,7 @@ namespace {
 // A file of whole sectors and 32 bytes more ends in its SHA-256.
 constexpr uint64_t kSectorBytes = 512;
 constexpr uint64_t kPieceBytes = 1 << 20;
+constexpr int64_t kRevisionMargin = 1'000'000'000;
 // A smaller snapshot, as in a simulation, is restored without a second thread.
 constexpr uint64_t kReadAheadFromBytes = 16 << 20;
 
@@ -41,6 +42,11 @@ struct NewMember {
   std::vector<snapshot::MemberRecord> members = {};
   ClusterId cluster = {};
 };
+
+bool JumpsByDefault(const RestoreOptions& options) {
+  return !options.keep_revision && options.bump_revision == 0 &&
+         options.new_revision == Revision();
+}
 
 StatusOr<NewMember> Describe(const RestoreOptions& options) {
   if ((options.bump_revision > 0) != options.mark_compacted) {
@@ -200,10 +206,12 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
       engine::OpenBtreeBackend(env, path, btree, logger, options.compression));
   RETURN_IF_ERROR(CheckPages(backend.get(), path));
   engine::Batch batch;
-  Revision newest;
+  Revision newest, compacted;
   {
     ASSIGN_OR_RETURN(const auto view, backend->NewView());
     ASSIGN_OR_RETURN(newest, NewestRevision(*view));
+    ASSIGN_OR_RETURN(compacted, engine::ReadCompaction(
+                                    *view, engine::meta::kScheduledCompact));
     ASSIGN_OR_RETURN(*alarms, ClearAlarms(*view, &batch));
     RETURN_IF_ERROR(EraseAll(*view, engine::Table::kMembers, &batch));
     RETURN_IF_ERROR(EraseAll(*view, engine::Table::kMembersRemoved, &batch));
@@ -224,6 +232,10 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
                                   std::to_string(newest.value()));
     }
     newest = options.new_revision;
+    RETURN_IF_ERROR(BumpRevision(backend.get(), newest, &batch));
+  }
+  if (JumpsByDefault(options)) {
+    newest = RevisionBeyond(std::max(newest, compacted));
     RETURN_IF_ERROR(BumpRevision(backend.get(), newest, &batch));
   }
   for (const snapshot::MemberRecord& member : made.members) {
@@ -334,6 +346,13 @@ StatusOr<Revision> NewestRevision(const engine::View& view) {
   return Revision(static_cast<int64_t>(low));
 }
 
+// Rounding keeps the result the same while a few more revisions are written.
+Revision RevisionBeyond(Revision highest) {
+  const int64_t margins = std::min(highest.value() / kRevisionMargin + 2,
+                                   INT64_MAX / kRevisionMargin);
+  return Revision(margins * kRevisionMargin);
+}
+
 StatusOr<std::vector<std::string>> ClearAlarms(const engine::View& view,
                                                engine::Batch* batch) {
   std::vector<std::string> alarms;
@@ -421,7 +440,7 @@ StatusOr<std::unique_ptr<Staging>> BeginRestore(Env* env,
 
 StatusOr<RestoredMember> StageSnapshot(Env* env, const RestoreOptions& options,
                                        const Staging& staging, Logger* logger) {
-  ASSIGN_OR_RETURN(const NewMember made, Describe(options));
+  ASSIGN_OR_RETURN(NewMember made, Describe(options));
   NodeOptions node;
   node.data_dir = staging.data_dir();
   node.wal_dir = staging.wal_dir();
@@ -437,6 +456,12 @@ StatusOr<RestoredMember> StageSnapshot(Env* env, const RestoreOptions& options,
   ASSIGN_OR_RETURN(restored.revision,
                    Rewrite(env, options, paths.database, made, log, logger,
                            &restored.cleared_alarms));
+  // etcdutl makes no jump from the same flags, and etcd compares no lineages.
+  // Only another cluster id makes such a member and this one refuse each other.
+  if (JumpsByDefault(options) && made.members.size() > 1) {
+    restored.cluster = made.cluster = RestoredClusterId(
+        made.members, options.cluster_salt + restored.revision.value());
+  }
   RETURN_IF_ERROR(env->SyncDir(paths.snap));
   RETURN_IF_ERROR(
       WriteLog(env, paths, made, log, options.wal_segment_bytes, logger));

@@ -42,6 +42,9 @@ struct RestoreOptions {
   // Renames the db file instead of copying it, so it is gone even after most
   // errors. It must have no SHA-256, and be on the same file system.
   bool move_snapshot = false;
+  // If false, the revision moves to RevisionBeyond the snapshot's, unless
+  // bump_revision or new_revision is set. Commands pass false by default.
+  bool keep_revision = true;
   // As bump_revision and mark_compacted, but to this revision; 0: none.
   Revision new_revision = {};
   // If not 0, it goes into the cluster id. Members that were restored with
@@ -85,7 +88,7 @@ StatusOr<RestoredMember> StageSnapshot(Env* env, const RestoreOptions& options,
                                        const Staging& staging, Logger* logger);
 
 // The checks of RestoreSnapshot that do not need the snapshot. Changes nothing,
-// and leaves the result's revision at 0.
+// and leaves the result's revision at 0. A jump may change its cluster id.
 StatusOr<RestoredMember> CheckRestoreOptions(Env* env,
                                              const RestoreOptions& options);
 
@@ -96,6 +99,10 @@ ClusterId RestoredClusterId(const std::vector<snapshot::MemberRecord>& members,
 // The newest revision of the key table; 0 if there is none. The store's own is
 // higher if its last changes were compacted away.
 StatusOr<Revision> NewestRevision(const engine::View& view);
+
+// The revision for a new cluster: a round number, at least a billion above
+// `highest`.
+Revision RevisionBeyond(Revision highest);
 
 // Adds the changes that clear all alarms, which were about the old members and
 // their disks. Returns them, each like "NOSPACE of member 8e9e05c52164694d".

@@ -38,6 +38,7 @@ void SurvivorFields(Visitor& field, T* survivor) {
   field("token", &survivor->token);
   field("autoRejoin", &survivor->auto_rejoin);
   field("peerURLs", &survivor->peer_urls);
+  field("keepsHistory", &survivor->keeps_history);
   field("recoveryID", &survivor->recovery_id);
   field("archivedRevision", &survivor->archived_revision);
   field("archiveError", &survivor->archive_error);

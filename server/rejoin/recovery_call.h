@@ -35,7 +35,7 @@ struct RecoverRequest {
   std::string token = {};
   MemberId member = {};
   uint64_t last_index = 0;
-  bool skip_revisions = false;  // as --recovery-skip-revisions
+  bool skip_revisions = false;  // false: as --keep-revision
 };
 
 // The response: the member's state before the request took effect.
@@ -55,8 +55,10 @@ struct Survivor {
   std::string damage = {};
   std::string token = {};  // only for root
   bool auto_rejoin = false;
-  // As in its flags. Empty for a release that cannot skip revisions.
-  std::vector<std::string> peer_urls = {};
+  std::vector<std::string> peer_urls = {};  // as in its flags
+  // Whether it can skip revisions without discarding the history. Releases up
+  // to 1.4.0 cannot.
+  bool keeps_history = false;
   std::string recovery_id = {};    // with which its node was started
   uint64_t archived_revision = 0;  // 0: it has no archive, or `archive_error`
   std::string archive_error = {};

@@ -105,12 +105,6 @@ StatusOr<NodeOptions> Rejoin::Force(const Start& start, const StartPlan& plan) {
   if (plan.cause == Cause::kRecovery) {
     options.force_new_cluster = options.recovering = true;
     if (!start.discard_later_commits) record.recovered_log = recovery_->log();
-    if (!plan.status.ok() && !start.skips_revisions) {
-      context_.deps.logger->Warn(
-          "the revisions of lost writes are used again, so restart clients "
-          "that watch or cache. A recovery with --recovery-skip-revisions "
-          "skips them instead, which compacts the whole history");
-    }
   }
   RETURN_IF_ERROR(context_.record.Save(record));
   return options;

@@ -32,7 +32,6 @@ struct Start {
   std::string recover_from = {};
   std::string recovery_id = {};
   bool discard_later_commits = false;
-  bool skips_revisions = false;  // the caller does so after a recovery
   FoundingCheck check_founding = nullptr;
   Restore restore = Restore::kNothing;  // which check_founding does
 };

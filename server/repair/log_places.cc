@@ -44,8 +44,8 @@ StatusOr<LogPlaces> LogPlaces::Read(const DamagedLog& log) {
   return found;
 }
 
-// A store's revision can be bumped without a log entry, as by a recovery with
-// --skip-revisions. So two revisions may be recorded for one entry. The higher
+// A store's revision can be bumped without a log entry, as by a recovery.
+// So two revisions may be recorded for one entry. The higher
 // one is kept, because later entries continue from it.
 void LogPlaces::Add(const LogPlace& place) {
   auto at =

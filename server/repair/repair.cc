@@ -33,7 +33,6 @@ using Origin = FileState::Origin;
 // At most this many states (committed versions) of the database file are
 // considered, because checking each one takes a walk through the file.
 constexpr size_t kStatesTried = 8;
-constexpr int64_t kSkippedRevisions = 1'000'000'000;
 
 Status RejoinInstead(const std::string& advice) {
   return FailedPreconditionError(
@@ -78,11 +77,8 @@ class Repair {
     ASSIGN_OR_RETURN(RepairReport report, BuildBest());
     RETURN_IF_ERROR(ShowProgress(options_, {"finishing"}));
     member.snapshot = staging_->scratch().Path("db");
-    if (options_.skip_revisions) {
-      report.revision = member.new_revision =
-          std::min(report.revision, Revision(INT64_MAX - kSkippedRevisions)) +
-          kSkippedRevisions;
-    }
+    if (!options_.keep_revision && MayLackWrites(report))
+      report.revision = member.new_revision = RevisionBeyond(report.revision);
     ASSIGN_OR_RETURN(const RestoredMember made,
                      StageSnapshot(env_, member, *staging_, Logger::Null()));
     RETURN_IF_ERROR(CheckResult(directory));
@@ -111,6 +107,15 @@ class Repair {
   }
 
  private:
+  // Whether clients may have seen writes of which the new store knows nothing.
+  // A lost value does not count, because the repair deletes its key, and
+  // watchers see that.
+  bool MayLackWrites(const RepairReport& report) const {
+    return !report.uncertain_revisions.empty() || !log_->torn_end().empty() ||
+           is_file_ || identity_.has_other_voters ||
+           env_->Exists(paths_.shared);
+  }
+
   Status CheckPaths(const std::string& directory) const {
     if (damaged_.empty() || directory.empty() ||
         (damaged_ + directory).find('\0') != std::string::npos) {
@@ -329,8 +334,8 @@ class Repair {
       if (!state.whole()) continue;
       ASSIGN_OR_RETURN(RepairReport report,
                        Build(state, /*is_outdated=*/false));
-      // A store's revision can be bumped without a log entry, as by a recovery
-      // with --skip-revisions, and a replay would miss that jump. So the result
+      // A store's revision can be bumped without a log entry, as by a recovery,
+      // and a replay would miss that jump. So the result
       // from an older commit of the file is accepted only if it has reached the
       // highest revision on any page.
       if (state.newest() ||

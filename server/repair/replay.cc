@@ -313,9 +313,7 @@ class LogReplay {
       findings_.Warn(
           "writes after revision " +
           std::to_string(first_loss_.value_or(store_->revision()).value()) +
-          " may be lost, and their revisions are used again; restart the "
-          "programs that watch or cache, and repeat any purge or change of a "
-          "rule since then");
+          " may be lost; repeat any purge or change of a rule since then");
       if (!first_loss_) first_loss_ = store_->revision();
     }
     if (last <= tables_at_) return;

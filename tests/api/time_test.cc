@@ -141,7 +141,9 @@ TEST_P(TimeTest, TimesSurviveACrashABackupAndAReadOnlyOpen) {
   ASSERT_EQ(store_.OpenReadOnly()->Snapshot("backup"), Status::Ok());
   store_.ReopenAfter(PowerLoss::Everything());
   EXPECT_EQ(both(store_.db()), times);
-  ASSERT_TRUE(RestoreBackup("backup", "restored", {.env = store_.env()}).ok());
+  ASSERT_TRUE(RestoreBackup("backup", "restored",
+                            {.keep_revision = true, .env = store_.env()})
+                  .ok());
   EXPECT_EQ(both(Db::Open("restored", {.env = store_.env()}).value().get()),
             times);
 }

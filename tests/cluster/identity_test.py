@@ -55,7 +55,8 @@ class IdentityTest(unittest.TestCase):
             member.data_dir.rename(member.root / "old")
 
     def restore(self, member: cluster.Member, snapshot: pathlib.Path) -> None:
-        subprocess.run([STRATAUTL, "snapshot", "restore", snapshot, f"--name={member.name}",
+        """Without the jump the cluster keeps its id, so only the lineage tells old members from new ones."""
+        subprocess.run([STRATAUTL, "snapshot", "restore", snapshot, f"--name={member.name}", "--keep-revision",
                         f"--data-dir={member.data_dir}", f"--initial-cluster={member.initial}",
                         f"--initial-advertise-peer-urls={member.peer_url}"], check=True, capture_output=True)
 

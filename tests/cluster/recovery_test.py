@@ -251,7 +251,7 @@ class RecoveryTest(unittest.TestCase):
     def test_a_moved_member_that_starts_late_keeps_its_later_writes(self) -> None:
         members = self.moved_after_a_write_that_m0_missed()
         flags = "--recover-from=m0", "--recovery-id=move"
-        launch(members[:1], *flags, "--recovery-skip-revisions")
+        launch(members[:1], *flags)
         self.check_one_cluster(members[:1], "first")
         self.assertIn("compacted", ctl(members[0], "get", "key", "--rev=2").stdout)
         launch(members[1:], *flags)
@@ -301,7 +301,7 @@ class RecoveryTest(unittest.TestCase):
         launch([survivor])
         survivor.wait("the warning", lambda: "Warning: cannot tell whether the archive has later writes" in
                       ctl(survivor, "cluster", "recover", "--dry-run").stdout, PATIENCE_S)
-        done = ctl(survivor, "cluster", "recover", "--yes", "--skip-revisions")
+        done = ctl(survivor, "cluster", "recover", "--yes")
         self.assertEqual(done.returncode, 0, done.stdout + survivor.log_tail())
         self.check_one_cluster([survivor], "first")
         self.assertGreater(revision(survivor), 10**9)

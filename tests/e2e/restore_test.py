@@ -1,6 +1,6 @@
 """A new cluster from a snapshot: restore_test.py STRATAUTL STRATAD STRATACTL
 
-What `snapshot restore` of stratautl and stratactl makes is what etcdctl's makes,
+What `snapshot restore --keep-revision` of stratautl and stratactl makes is what etcdctl's makes,
 and starts as ours and as etcd's: one member and three, ours, theirs and mixed.
 """
 import json
@@ -22,6 +22,7 @@ STRATACTL = os.path.abspath(sys.argv.pop(3))
 STRATAD = os.path.abspath(sys.argv.pop(2))
 STRATAUTL = os.path.abspath(sys.argv.pop(1))
 BUMP = 1000000
+KEEP = "--keep-revision"
 
 
 def run(program, *arguments, cwd=None):
@@ -101,7 +102,7 @@ class RestoreTest(unittest.TestCase):
     def test_what_is_written_is_what_etcdctl_writes(self):
         flags = ("--name=b", "--initial-cluster=b=http://127.0.0.1:22001,a=http://127.0.0.1:22002,a=http://127.0.0.1:22003",
                  "--initial-advertise-peer-urls=http://127.0.0.1:22001", "--initial-cluster-token=other")
-        ours, theirs = self.restore(*flags), self.restore(*flags, program=ETCDCTL)
+        ours, theirs = self.restore(*flags, KEEP), self.restore(*flags, program=ETCDCTL)
         self.assertEqual(entries(ours), entries(theirs))
         self.assertEqual(len([entry for entry in entries(ours) if entry[0] == "entry"]), 2)
         names = [sorted(path.name for path in (data / "member/snap").iterdir()) for data in (ours, theirs)]
@@ -113,7 +114,7 @@ class RestoreTest(unittest.TestCase):
     def test_one_member(self):
         for binary in (STRATAD, ETCD):
             with self.subTest(binary=binary):
-                data = self.restore(*self.single())
+                data = self.restore(*self.single(), KEEP)
                 with Server(binary, data) as member:
                     self.check_serves(member)
                     member.stop()
@@ -128,7 +129,8 @@ class RestoreTest(unittest.TestCase):
         for program in (STRATACTL, ETCDCTL):
             directories.append(self.directory())
             directories[-1].mkdir()
-            ended.append(run(program, "snapshot", "restore", *arguments, cwd=directories[-1]))
+            ended.append(run(program, "snapshot", "restore", *arguments, *[KEEP] * (program == STRATACTL),
+                             cwd=directories[-1]))
         self.assertEqual(ended[0].returncode, ended[1].returncode, ended[0].stderr)
         self.assertEqual(ended[0].stdout, ended[1].stdout)
         if ended[0].returncode == 0:
@@ -160,7 +162,7 @@ class RestoreTest(unittest.TestCase):
         self.check_alike(self.saved, "--data-dir=/dev/null")
 
     def test_a_member_from_stratactl(self):
-        data = self.restore(*self.single(), program=STRATACTL)
+        data = self.restore(*self.single(), KEEP, program=STRATACTL)
         for binary in (ETCD, STRATAD):
             with Server(binary, data) as member:
                 self.check_serves(member)
@@ -169,17 +171,20 @@ class RestoreTest(unittest.TestCase):
     def test_log_elsewhere_and_a_file_without_a_sum(self):
         database, log = self.data / "member/snap/db", self.directory()
         self.refused("snapshot missing hash but --skip-hash-check=false", *self.single(), file=database)
-        data = self.restore(*self.single(), "--skip-hash-check", f"--wal-dir={log}", file=database)
+        data = self.restore(*self.single(), "--skip-hash-check", KEEP, f"--wal-dir={log}", file=database)
         self.assertFalse((data / "member/wal").exists())
         with Server(STRATAD, data, flags=[f"--wal-dir={log}"]) as member:
             self.check_serves(member)
         self.refused(f'wal-dir "{log}" exists', *self.single(), f"--wal-dir={log}")
 
+    def restore_member(self, member, *flags, program=STRATAUTL):
+        self.restore(f"--name={member.name}", f"--initial-cluster={member.initial}", *flags,
+                     f"--initial-advertise-peer-urls={member.peer_url}", data=member.data_dir, program=program)
+
     def three(self, binaries):
         some = cluster.Cluster(binaries)
         for member in some.members:
-            self.restore(f"--name={member.name}", f"--initial-cluster={member.initial}",
-                         f"--initial-advertise-peer-urls={member.peer_url}", data=member.data_dir)
+            self.restore_member(member, KEEP)
         with some:
             for member in some.members:
                 self.check_serves(member)
@@ -192,6 +197,30 @@ class RestoreTest(unittest.TestCase):
 
     def test_three_members_of_both(self):
         self.three([ETCD, STRATAD, ETCD])
+
+    def test_by_default_three_members_jump_alike(self):
+        for binaries in ([STRATAD] * 3, [ETCD, STRATAD, ETCD]):
+            some = cluster.Cluster(binaries)
+            for member, program in zip(some.members, (STRATAUTL, STRATACTL, STRATAUTL)):
+                self.restore_member(member, program=program)
+            with self.subTest(binaries), some:
+                some.members[0].put("after", "restore")
+                for member in some.members:
+                    found = json.loads(member.must("get", "after", "--write-out=json"))
+                    self.assertEqual(found["kvs"][0]["mod_revision"], 2 * 10**9 + 1)
+                some.check_equal()
+
+    def test_members_with_and_without_the_jump_refuse_each_other(self):
+        some = cluster.Cluster([STRATAD, STRATAD, ETCD])
+        self.addCleanup(some.close)
+        *ours, theirs = some.members
+        for member in some.members:
+            self.restore_member(member, program=ETCDCTL if member is theirs else STRATAUTL)
+        cluster.start_all(ours)
+        ours[0].put("last", "two")
+        theirs.launch()
+        cluster.wait("the refusal", lambda: "cluster ID mismatch" in theirs.log(), 60, theirs.log_tail)
+        self.assertNotIn(b"two", theirs.ctl("get", "last", "--consistency=s", "--command-timeout=1s").stdout)
 
     def test_a_bumped_revision(self):
         before = self.revision + BUMP
@@ -218,6 +247,7 @@ class RestoreTest(unittest.TestCase):
         self.assertEqual(len(hashes), 1)
         for flags in ((f"--bump-revision={BUMP}",), ("--mark-compacted",)):
             self.refused("--mark-compacted required if --revision-bump > 0", *self.single(), *flags, status=128)
+        self.refused("pass only one of", *self.single(), KEEP, "--bump-revision=5", "--mark-compacted", status=128)
         self.refused("--bump-revision is too large", *self.single(), f"--bump-revision={2**63 - 1}", "--mark-compacted")
 
     def test_refusals(self):

@@ -241,8 +241,8 @@ class OneMember(Case):
         primary.must("snapshot", "save", str(primary.root / "backup"))
         harness.wait_archived(primary)
         primary.stop()
-        # A restore from an archive compacts the history, and so does a promotion.
-        for command, history in ((["snapshot", "restore", primary.root / "backup"], 7),
+        # A jump of the revision counts as a compaction here.
+        for command, history in ((["snapshot", "restore", primary.root / "backup", "--keep-revision"], 7),
                                  (["archive", "restore", archive.url], 0)):
             restored = primary.root / command[0]
             subprocess.run([STRATAUTL, *command, "--data-dir", restored], check=True, capture_output=True)

@@ -146,7 +146,9 @@ Status ReplaceByBackup(Env* env) {
   RETURN_IF_ERROR(db->Snapshot("backup"));
   RETURN_IF_ERROR(db->Close());
   RETURN_IF_ERROR(env->RemoveAll(kDirectory));
-  return RestoreBackup("backup", kDirectory, {.env = env}).status();
+  return RestoreBackup("backup", kDirectory,
+                       {.keep_revision = true, .env = env})
+      .status();
 }
 
 // The names are the positions of the records.

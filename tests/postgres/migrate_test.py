@@ -159,7 +159,7 @@ class Stores(Case):
             expected = self.fill(etcd)
             etcd.must("auth", "enable")
             etcd.must("--user=root:secret", "snapshot", "save", f"{self.folder}/in.db")
-        self.succeeds("import", self.folder / "in.db")
+        self.succeeds("import", self.folder / "in.db", "--keep-revision")
         # Also from one log to another.
         self.succeeds("export", self.folder / "out.db")
         self.new_schema()
@@ -169,6 +169,10 @@ class Stores(Case):
         self.assertIn(b"user name is empty", instance.ctl("get", "changed").stderr)
         found = json.loads(instance.must("--user=root:secret", "get", "changed", "--write-out=json"))
         self.assertEqual((found["header"]["revision"], found["count"]), (result["revision"], 1))
+
+    def test_a_snapshot_may_be_old_so_the_revision_moves_ahead(self):
+        self.assertEqual(self.succeeds("import", self.snapshot())["revision"], 2 * 10**9)
+        self.assertEqual(self.instance().must("get", "key"), "key\nvalue\n")
 
     def test_an_export_keeps_times_and_users(self):
         instance = self.instance()

@@ -189,7 +189,8 @@ class DirectoryTest(unittest.TestCase):
             etcd.must("compact", "--physical", "300")
             etcd.must("snapshot", "save", str(backup))
         for compression in ("none", "zstd"):
-            utl("snapshot", "restore", backup, "--compression", compression, "--data-dir", self.work / compression)
+            utl("snapshot", "restore", backup, "--keep-revision", "--compression", compression,
+                "--data-dir", self.work / compression)
         plain, compressed = self.work / "none" / DATABASE, self.work / "zstd" / DATABASE
         self.assertLess(compressed.stat().st_size, plain.stat().st_size / 3)
         self.assertEqual(*[utl("snapshot", "status", file).split(",")[:3] for file in (plain, compressed)])

@@ -142,7 +142,8 @@ class Format7Test(unittest.TestCase):
                          [json.loads(each.value)["data"] for each in db.range(prefix=b"/registry/configmaps/")])
 
     def test_the_adopted_rule(self) -> None:
-        self.assertEqual(self.expected["adopted"], answers(self.serve("adopted", "--force-new-cluster")[1]))
+        self.assertEqual(self.expected["adopted"],
+                         answers(self.serve("adopted", "--force-new-cluster", "--keep-revision")[1]))
 
     def test_a_repair_uses_the_third_copy_of_a_dictionary(self) -> None:
         before = output(STRATAUTL, "db", "export", self.root / "compressed")

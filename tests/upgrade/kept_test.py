@@ -161,7 +161,7 @@ class KeptHistory(unittest.TestCase):
         for _ in range(30):
             self.member.ask("kv/txn", {"success": puts})
         self.must("snapshot", "save", backup)
-        self.utl(NEW, "snapshot", "restore", backup, f"--data-dir={old}")
+        self.utl(NEW, "snapshot", "restore", backup, f"--data-dir={old}", "--keep-revision")
         self.utl(NEW, "db", "put", "opened", "", f"--data-dir={old}")
         file = old / "member/snap/db"
         file.write_bytes(file.read_bytes().replace(b"SPOIL", b"spoil"))

@@ -237,9 +237,11 @@ void RepairOnce(Run* run, const Truth& truth, FakeEnv* disk,
                 const std::string& directory, bool has_crashed) {
   const Harm harm = Damage(run, disk, directory);
   run->Trace("repair after damage to ", harm.what);
-  const StatusOr<RepairReport> report =
-      RepairStore(directory, "repaired",
-                  {.quorum_lost = true, .disable_auth = true, .env = disk});
+  const StatusOr<RepairReport> report = RepairStore(directory, "repaired",
+                                                    {.quorum_lost = true,
+                                                     .disable_auth = true,
+                                                     .keep_revision = true,
+                                                     .env = disk});
   if (!report.ok()) run->Fail("the repair fails: ", report.status());
   run->Trace("  complete ", report->complete, " up to ",
              report->complete_revision, " of ", report->revision,

@@ -28,7 +28,7 @@ struct RecoverOptions {
   bool dry_run = false;
   bool yes = false;
   bool discard_later_commits = false;
-  bool skip_revisions = false;
+  bool keep_revision = false;
   Duration wait = std::chrono::minutes(5);
 };
 
@@ -197,7 +197,7 @@ void WarnOfArchive(const Survivors& survivors, const Survivor& chosen,
 }
 
 void PrintConsequences(const Survivors& survivors, const Survivor& chosen,
-                       bool skip_revisions, std::ostream& out) {
+                       bool keep_revision, std::ostream& out) {
   out << chosen.name << " becomes a cluster of one, with its log up to entry "
       << chosen.last_index << ".\n"
       << "Writes after revision " << chosen.revision
@@ -207,13 +207,10 @@ void PrintConsequences(const Survivors& survivors, const Survivor& chosen,
     out << first.name << " has later log entries, up to " << first.last_index
         << ", which WILL be lost.\n";
   }
-  out << (skip_revisions
-              ? "The revision moves a billion ahead, which compacts the whole "
-                "history.\n"
-              : "Their revisions are then used again, so restart clients that "
-                "watch or cache.\n"
-                "--skip-revisions avoids that as a restore does, but compacts "
-                "the whole history.\n")
+  out << (keep_revision ? "Their revisions are then used again, so restart "
+                          "clients that watch or cache.\n"
+                        : "The revision moves a billion ahead, so clients that "
+                          "watch or cache read again.\n")
       << "Make sure that the missing members are down, and not merely cut "
          "off.\n"
          "The other survivors set their files aside and rejoin.\n"
@@ -318,10 +315,12 @@ Status AwaitRecovery(Context& context, const Survivors& survivors,
 StatusOr<std::optional<server::rejoin::RecoverRequest>> ConfirmRecovery(
     Context& context, const RecoverOptions& options, const Survivor& chosen) {
   using Order = std::optional<server::rejoin::RecoverRequest>;
-  const bool can_skip = !chosen.peer_urls.empty();
-  if (options.skip_revisions && !can_skip) {
-    return FailedPreconditionError(chosen.name +
-                                   " runs a release without --skip-revisions");
+  if (!options.keep_revision && !chosen.keeps_history) {
+    return FailedPreconditionError(
+        chosen.name +
+        " runs a release that discards the history when it moves the "
+        "revision ahead. Restart it with this release, or pass "
+        "--keep-revision and restart the clients that watch or cache");
   }
   if (options.dry_run) return Order();
   if (!options.yes &&
@@ -329,17 +328,13 @@ StatusOr<std::optional<server::rejoin::RecoverRequest>> ConfirmRecovery(
     return FailedPreconditionError(
         "not confirmed, so nothing was changed; --yes skips the question");
   }
-  const bool skip =
-      options.skip_revisions ||
-      (can_skip && !options.yes &&
-       AskYesOrNo(context, "Skip revisions, and compact the whole history?"));
   std::array<char, 8> random = {};
   Random::FillFromSystem(random);
   return Order(
       server::rejoin::RecoverRequest{.id = HexId(LoadBig64(random.data())),
                                      .from = chosen.name,
                                      .token = chosen.token,
-                                     .skip_revisions = skip});
+                                     .skip_revisions = !options.keep_revision});
 }
 
 Status RecoverCluster(Context& context, const RecoverOptions& options) {
@@ -353,7 +348,7 @@ Status RecoverCluster(Context& context, const RecoverOptions& options) {
   if (!options.discard_later_commits) {
     RETURN_IF_ERROR(CheckNothingIsDiscarded(survivors, *chosen));
   }
-  PrintConsequences(survivors, *chosen, options.skip_revisions, *context.out);
+  PrintConsequences(survivors, *chosen, options.keep_revision, *context.out);
   WarnOfArchive(survivors, *chosen, *context.err);
   ASSIGN_OR_RETURN(const auto order,
                    ConfirmRecovery(context, options, *chosen));
@@ -383,9 +378,9 @@ void AddCluster(Command* root) {
                      "Continue from this member instead of the best");
   recover->flags.Add("discard-later-commits", &options->discard_later_commits,
                      "Continue even if another survivor has a later log");
-  recover->flags.Add(
-      "skip-revisions", &options->skip_revisions,
-      "Move the revision a billion ahead; this compacts the whole history");
+  recover->flags.Add("keep-revision", &options->keep_revision,
+                     "Do not move the revision ahead; only safe if no client "
+                     "has seen a later one");
   recover->flags.Add("dry-run", &options->dry_run,
                      "Show the survivors, and change nothing");
   recover->flags.Add("yes,y", &options->yes, "Do not ask for confirmation");

@@ -47,6 +47,7 @@ line::Outcome Restore(Context& context, server::RestoreOptions* options) {
     return line::Outcome::BadArguments(
         "snapshot restore requires exactly one argument");
   }
+  RETURN_IF_ERROR(utl::CheckRevisionFlags(*options));
   options->snapshot = context.arguments[0];
   ASSIGN_OR_RETURN(
       const server::RestoredMember made,
@@ -68,7 +69,9 @@ void AddSnapshotRestore(Command* snapshot) {
   utl::AddRestoreFlags(options.get(), &restore->flags);
   restore->notes =
       "Restore every member of the new cluster from the same file, on its own "
-      "machine.\n\n"
+      "machine.\n"
+      "The revision moves a billion ahead, so that watchers and caches "
+      "resynchronize.\n\n"
       "Example\n"
       "  snapshot restore backup.db --name m1 --data-dir m1.etcd \\\n"
       "    --initial-cluster m1=http://h1:2380,m2=http://h2:2380 \\\n"

@@ -61,10 +61,6 @@ void AddRecoveryFlags(member::ServerOptions* options, line::Flags* flags) {
              &options->recovery_discard_later_commits,
              "Recover even if another member has later writes than the one in "
              "--recover-from, and lose them. Without it, that member waits.");
-  flags->Add("recovery-skip-revisions", &options->recovery_skip_revisions,
-             "Let --recover-from move the revision a billion ahead, as a "
-             "restore does, so that clients that watch or cache read again. "
-             "This compacts the whole history.");
   flags->AddCustom(
       "archive-bootstrap", "refuse",
       "What a new cluster does if --archive-url already has data: refuse to "
@@ -95,12 +91,14 @@ void AddRecoveryFlags(member::ServerOptions* options, line::Flags* flags) {
                    "Restore the state after this log entry.",
                    line::Store(&source->to_index, ParseRestorePoint));
   flags->AddCustom(
-      "restore-new-revision", "",
-      "Continue at this revision, instead of a billion beyond the backup's.",
+      "new-revision", "",
+      "Continue a restore at this revision, instead of a billion beyond the "
+      "backup's.",
       line::Store(&source->new_revision, ParseRestorePoint));
-  flags->Add("restore-keep-revision", &source->keep_revision,
-             "Keep the backup's revision and history; only safe if no client "
-             "has seen a later revision.");
+  flags->Add("keep-revision", &source->keep_revision,
+             "Do not move the revision ahead in a restore, in a recovery or "
+             "with --force-new-cluster; only safe if no client has seen a "
+             "later one.");
 }
 
 }  // namespace strata::daemon

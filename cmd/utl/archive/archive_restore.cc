@@ -25,7 +25,7 @@ namespace {
 
 struct ArchiveRestoreOptions {
   ArchiveOptions archive = {};
-  server::RestoreOptions member = RestoreArguments().restore;
+  server::RestoreOptions member = DefaultMember();
   // --to sets either to_revision or to_time. The older flags that set each of
   // them directly still work.
   int64_t to_revision = 0;
@@ -236,7 +236,7 @@ class ArchiveRestore {
     const bool joins =
         IsReservedForCluster(highest) &&
         std::ranges::count(session_.catalog().reservations, own) == 0;
-    return joins ? highest : archive::RevisionBeyond(highest);
+    return joins ? highest : server::RevisionBeyond(highest);
   }
 
   Status ChooseRevision() {

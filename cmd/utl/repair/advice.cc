@@ -82,9 +82,9 @@ void AdviseBackups(const Facts& facts, std::vector<Advice>* all) {
       good.begin(), good.end(),
       [](const auto& a, const auto& b) { return a.revision < b.revision; });
   all->push_back(
-      {.action = "stratautl snapshot restore " + best.path +
-                 " --data-dir NEW --bump-revision 1000000000 --mark-compacted, "
-                 "with each member's --name and --initial flags",
+      {.action =
+           "stratautl snapshot restore " + best.path +
+           " --data-dir NEW, with each member's --name and --initial flags",
        .why = "it is the newest of " + std::to_string(good.size()) +
               " intact snapshots, at revision " + std::to_string(best.revision),
        .loses = "all changes after revision " + std::to_string(best.revision)});

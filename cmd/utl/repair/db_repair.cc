@@ -121,8 +121,9 @@ void AddDbRepair(Command* db) {
             "Repair a cluster's member, as a new cluster of one");
   flags.Add("disable-auth", &repair.disable_auth,
             "Turn authentication off in the new store");
-  flags.Add("skip-revisions", &repair.skip_revisions,
-            "Move the revision a billion ahead, and compact the history");
+  flags.Add("keep-revision", &repair.keep_revision,
+            "Do not move the revision ahead if writes may be lost; only safe "
+            "if no client has seen them");
   flags.Add("max-listed", &repair.max_listed,
             "Maximum length of each list in the report");
   command->notes =

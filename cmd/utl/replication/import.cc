@@ -10,6 +10,7 @@
 #include "cmd/utl/readers/live_store.h"
 #include "cmd/utl/replication/commands.h"
 #include "cmd/utl/replication/transfer.h"
+#include "cmd/utl/snapshot/snapshot_restore.h"
 #include "server/layout.h"
 
 namespace strata::utl {
@@ -36,17 +37,8 @@ Status CheckNotInUse(Env* env, const std::string& data_dir) {
 }
 
 // Writes the directory's state, with what only its log has, to the file `to`.
-Status CopyDirectory(const Context& context, const ImportOptions& options,
-                     const server::ReadOnlyStore* live, const std::string& to,
-                     Transfer* transfer) {
-  ASSIGN_OR_RETURN(const auto members,
-                   live->store().List(engine::Table::kMembers));
-  if (members.size() > 1) {
-    *context.err << "warning: " << options.source << " is one of "
-                 << members.size()
-                 << " members, and may lack the cluster's last writes; compare "
-                    "the revision with the cluster's\n";
-  }
+Status CopyDirectory(const Context& context, const server::ReadOnlyStore* live,
+                     const std::string& to, Transfer* transfer) {
   ASSIGN_OR_RETURN(const auto file,
                    context.env->Open(to, OpenMode::kCreateNew));
   const uint64_t total = live->store().Sizes().file_bytes;
@@ -90,16 +82,21 @@ Status ImportStore(const Context& context, const ImportOptions& options,
           options.source +
           " has changed during the import; keep its server stopped");
     };
+    // A sole member has every write. One of several may lack the last ones.
+    ASSIGN_OR_RETURN(const auto members,
+                     live->store().List(engine::Table::kMembers));
+    if (members.size() <= 1) restore.keep_revision = true;
     restore.snapshot = transfer->ScratchPath("db");
     restore.move_snapshot = true;
-    RETURN_IF_ERROR(CopyDirectory(context, options, live.get(),
-                                  restore.snapshot, transfer));
+    RETURN_IF_ERROR(
+        CopyDirectory(context, live.get(), restore.snapshot, transfer));
     ASSIGN_OR_RETURN(seed.meta, OriginRecord(context.env, options.source));
   }
   return transfer->Import(std::move(restore), std::move(seed), Json::object());
 }
 
 line::Outcome RunImport(const Context& context, const ImportOptions& options) {
+  RETURN_IF_ERROR(CheckRevisionFlags(options.restore));
   if (options.source.contains("://")) {
     return InvalidArgumentError(
         "SOURCE must be a data directory or a snapshot file. Restore an "
@@ -128,15 +125,12 @@ void AddReplicationImport(Command* replication) {
   command->flags.Add(
       "skip-hash-check", &options->restore.skip_hash_check,
       "Skip the SHA-256 check; required for a copy of a db file");
-  command->flags.Add("bump-revision", &options->restore.bump_revision,
-                     "Increase the latest revision by this amount");
-  command->flags.Add("mark-compacted", &options->restore.mark_compacted,
-                     "Treat earlier revisions as compacted; required with "
-                     "--bump-revision, and allowed only then");
+  AddRevisionFlags(&options->restore, &command->flags);
   command->notes =
-      "Writes to the database, and does not change SOURCE. Keys, revisions,\n"
-      "history, leases, users and roles are kept. After an interruption, run\n"
-      "it again. Start the servers afterwards. Example:\n\n"
+      "Writes to the database, and does not change SOURCE. Keys, history,\n"
+      "leases, users and roles are kept. The revision moves a billion ahead,\n"
+      "unless SOURCE is the directory of a cluster's only member. After an\n"
+      "interruption, run it again. Start the servers afterwards. Example:\n\n"
       "  stratautl replication import /var/lib/etcd/default \\\n"
       "    --replication-url postgres://strata@db/strata";
   SetRun(command, options, RunImport);

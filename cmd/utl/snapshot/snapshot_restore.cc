@@ -47,10 +47,8 @@ line::Outcome Restore(const Context& context, RestoreArguments options) {
     return line::Outcome::BadArguments(
         "snapshot restore requires exactly one argument");
   }
-  if ((options.restore.bump_revision > 0) != options.restore.mark_compacted) {
-    return line::Outcome::BadArguments(
-        "--mark-compacted required if --revision-bump > 0");
-  }
+  if (const Status valid = CheckRevisionFlags(options.restore); !valid.ok())
+    return line::Outcome::BadArguments(valid.message());
   options.restore.snapshot = context.arguments[0];
   ASSIGN_OR_RETURN(const server::RestoredMember made,
                    RestoreAndShow(context, options.restore));
@@ -73,9 +71,10 @@ constexpr char kNotes[] =
     "  stratautl snapshot restore backup.db --name m1 --data-dir m1.etcd \\\n"
     "    --initial-cluster m1=http://h1:2380,m2=http://h2:2380 \\\n"
     "    --initial-advertise-peer-urls http://h1:2380\n\n"
-    "Watchers and caches that have seen revisions newer than the snapshot\n"
-    "would miss changes: --bump-revision 1000000000 --mark-compacted forces\n"
-    "them to resynchronize.";
+    "Unlike etcdutl, this moves the revision a billion ahead, so that "
+    "watchers\n"
+    "and caches resynchronize. The history stays. --keep-revision gives\n"
+    "etcdutl's result, which is needed if etcdutl restores other members.";
 
 }  // namespace
 
@@ -110,8 +109,26 @@ void AddRestoreFlags(RestoreArguments* options, line::Flags* flags) {
              "Skip the SHA-256 check; required for a copy of a db file");
   flags->AddSize("initial-memory-map-size", &options->initial_mmap_bytes,
                  "Accepted for compatibility; has no effect");
+  AddRevisionFlags(restore, flags);
+}
+
+Status CheckRevisionFlags(const server::RestoreOptions& restore) {
+  if ((restore.bump_revision > 0) != restore.mark_compacted) {
+    return InvalidArgumentError(
+        "--mark-compacted required if --revision-bump > 0");
+  }
+  if (!restore.keep_revision || restore.bump_revision == 0) return Status::Ok();
+  return InvalidArgumentError(
+      "pass only one of --keep-revision and --bump-revision");
+}
+
+void AddRevisionFlags(server::RestoreOptions* restore, line::Flags* flags) {
+  restore->keep_revision = false;
+  flags->Add("keep-revision", &restore->keep_revision,
+             "Do not move the revision ahead; only safe if no client has seen "
+             "a later one");
   flags->Add("bump-revision", &restore->bump_revision,
-             "Increase the latest revision by this amount");
+             "Increase the latest revision by exactly this amount");
   flags->Add("mark-compacted", &restore->mark_compacted,
              "Treat earlier revisions as compacted; required with "
              "--bump-revision, and allowed only then");

@@ -38,7 +38,8 @@ class RepairLossesTest : public testing::Test {
   // Makes /old a copy of `db` that has an empty log and no index files.
   void CopyToOld(Db* db) {
     CHECK_OK(db->Snapshot("/backup"));
-    CHECK_OK(RestoreBackup("/backup", "/old", {.env = &env_}));
+    CHECK_OK(RestoreBackup("/backup", "/old",
+                           {.keep_revision = true, .env = &env_}));
     CHECK_OK(env_.RemoveAll("/old/member/index"));
   }
 
@@ -99,7 +100,8 @@ class RepairLossesTest : public testing::Test {
 
   RepairReport Repair() {
     CHECK_OK(env_.RemoveAll("/new"));
-    return RepairStore("/old", "/new", {.env = &env_}).value();
+    return RepairStore("/old", "/new", {.keep_revision = true, .env = &env_})
+        .value();
   }
 
   FakeEnv env_;

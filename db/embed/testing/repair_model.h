@@ -118,7 +118,9 @@ class Victim {
     if (!shape.whole_log) {
       CHECK_OK(db->Snapshot("/backup"));
       CHECK_OK(RestoreBackup("/backup", "/old",
-                             {.env = &env, .compression = compression()})
+                             {.keep_revision = true,
+                              .env = &env,
+                              .compression = compression()})
                    .status());
       db = Open(&env, "/old");
       unlogged = db->revision();
@@ -359,7 +361,8 @@ inline Repaired RepairAndCheck(FakeEnv* env, const Contents& truth) {
     EXPECT_TRUE(access.operation == DiskOperation::kRead ||
                 !access.path.starts_with("/old"));
   });
-  const auto report = RepairStore("/old", "/new", {.env = env});
+  const auto report =
+      RepairStore("/old", "/new", {.keep_revision = true, .env = env});
   env->SetObserver(nullptr);
   EXPECT_EQ(report.status(), Status::Ok());
   if (!report.ok()) return {};

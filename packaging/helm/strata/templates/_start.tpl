@@ -10,7 +10,9 @@ restore`, as a JSON list. */}}
   {{- if hasPrefix "--to=" . -}}
     {{- $flag := ternary "--restore-to-revision=" "--restore-to-time=" (regexMatch "^--to=[0-9]+$" .) -}}
     {{- $args = append $args (print $flag (trimPrefix "--to=" .)) -}}
-  {{- else if regexMatch "^--(to-revision|to-time|to-index|timeline|keep-revision|new-revision)(=|$)" . -}}
+  {{- else if regexMatch "^--(keep-revision|new-revision)(=|$)" . -}}
+    {{- $args = append $args . -}}
+  {{- else if regexMatch "^--(to-revision|to-time|to-index|timeline)(=|$)" . -}}
     {{- $args = append $args (print "--restore-" (trimPrefix "--" .)) -}}
   {{- else if and (hasPrefix "--archive-" .) (not $archive.url) -}}
     {{- $args = append $args . -}}
@@ -81,14 +83,14 @@ and `volumes`, and the `url` of an archive that they read. */}}
   {{- if not (kindIs "string" $id) }}{{ $id = int64 $id }}{{ end -}}
   {{- $args := list (print "--recover-from=" $recovery.member) (print "--recovery-id=" $id) -}}
   {{- if $recovery.discardLaterCommits }}{{ $args = append $args "--recovery-discard-later-commits" }}{{ end -}}
-  {{- if $recovery.skipRevisions }}{{ $args = append $args "--recovery-skip-revisions" }}{{ end -}}
+  {{- if $recovery.keepRevision }}{{ $args = append $args "--keep-revision" }}{{ end -}}
   {{- $_ := set $start "args" $args -}}
 {{- else if $restores -}}
   {{- if .Release.IsInstall }}{{ include "strata.refuseOldVolumes" . }}{{ end -}}
   {{- if $snapshot.path -}}
     {{- $args := list (print "--restore-snapshot=/mnt/snapshot" (print "/" $snapshot.path | clean)) -}}
     {{- if $snapshot.skipHashCheck }}{{ $args = append $args "--restore-skip-hash-check" }}{{ end -}}
-    {{- if $snapshot.keepRevision }}{{ $args = append $args "--restore-keep-revision" }}{{ end -}}
+    {{- if $snapshot.keepRevision }}{{ $args = append $args "--keep-revision" }}{{ end -}}
     {{- $_ := set $start "args" $args -}}
     {{- $_ = set $start "mounts" (list (dict "name" "snapshot" "mountPath" "/mnt/snapshot" "readOnly" true)) -}}
     {{- $_ = set $start "volumes" (list (dict "name" "snapshot" "persistentVolumeClaim" (dict "claimName" $snapshot.volumeClaim))) -}}
