@@ -42,7 +42,8 @@ class BackupTest : public testing::Test {
     return Db::Open(path, options).value();
   }
   StatusOr<Revision> Restore(const std::string& path) {
-    return RestoreBackup("/backup", path, {.env = &env_});
+    return RestoreBackup("/backup", path,
+                         {.keep_revision = true, .env = &env_});
   }
   static void Fill(Db* db, char letter, LeaseId lease) {
     ASSERT_TRUE(db->GrantLease(600, lease).ok());

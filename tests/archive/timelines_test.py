@@ -89,7 +89,8 @@ class TimelinesTest(unittest.TestCase):
         with self.single("restored") as member:
             self.write(member, "c")
         self.assertNotIn("--timeline", self.verify())
-        done = run(STRATAUTL, "snapshot", "restore", self.root / "snapshot", f"--data-dir={self.root}/old", *peers)
+        done = run(STRATAUTL, "snapshot", "restore", self.root / "snapshot", f"--data-dir={self.root}/old", *peers,
+                   "--keep-revision")
         self.assertEqual(done.returncode, 0, done.stdout)
         with self.single("old") as member:
             self.write(member, "d")
@@ -113,6 +114,7 @@ class TimelinesTest(unittest.TestCase):
         self.assertRegex(done.stdout, "(?s)revision 2 .*revision 1 .*restarted empty.*--timeline")
         self.assertEqual(set(self.tool.state(f"--timeline={self.tool.timelines()[0]}").keys), {encoded("a")})
         done = run(STRATAUTL, "snapshot", "restore", self.root / "snapshot", f"--data-dir={self.root}/old",
+                   "--keep-revision",
                    f"--initial-cluster=default={server.ADVERTISED_PEER}",
                    f"--initial-advertise-peer-urls={server.ADVERTISED_PEER}")
         self.assertEqual(done.returncode, 0, done.stdout)

@@ -19,7 +19,7 @@ class RepairTest(stores.Case):
         with strata.open(self.folder / "db") as db:
             db.load(data)
             db.snapshot(self.folder / "backup")
-        strata.restore(self.folder / "backup", old)  # so that the log lacks the values
+        strata.restore(self.folder / "backup", old, keep_revision=True)  # so that the log lacks the values
         strata.open(old).close()
         file = old / "member/snap/db"
         file.write_bytes(file.read_bytes().replace(b"value 0500;", b"VALUE 0500;"))
@@ -56,8 +56,8 @@ class RestoreTest(stores.Case):
             db.put(b"k", b"v")
             with strata.open(self.folder / "db", read_only=True) as reader:
                 reader.snapshot(backup)
-        self.assertEqual((2, 2, b"v"), self.restored(backup))
-        self.assertGreater(self.restored(backup, keep_revision=False)[1], 10**9)
+        self.assertEqual((2, 2, b"v"), self.restored(backup, keep_revision=True))
+        self.assertEqual((2, 2 * 10**9, b"v"), self.restored(backup))
         self.assertRaises(strata.AlreadyExistsError, strata.restore, backup, self.folder / "db")
         self.assertRaises(strata.InvalidArgumentError, self.restored, backup, to_revision=2)
         self.assertRaisesRegex(strata.InvalidArgumentError, "file://", self.restored, self.folder)

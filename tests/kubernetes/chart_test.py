@@ -183,14 +183,14 @@ class ChartTest(unittest.TestCase):
         restore = {"url": "file:///a", "extraArgs": ["--to-time=1h ago", "--keep-revision", "--write-out=json"]}
         for values, flags in (
                 ({"archive": {"volumeClaim": "a", "restore": restore}},
-                 ["--restore-archive=file:///a", "--restore-to-time=1h ago", "--restore-keep-revision"]),
+                 ["--restore-archive=file:///a", "--restore-to-time=1h ago", "--keep-revision"]),
                 *(({"archive": {"volumeClaim": "a", "restore": {**restore, "extraArgs": [f"--to={point}"]}}},
                    [f"--restore-to-{kind}={point}"]) for kind, point in (("revision", "12"), ("time", "12h"))),
                 ({"snapshot": {**SNAPSHOT["snapshot"], "skipHashCheck": True}},
                  ["--restore-snapshot=/mnt/snapshot/a b/etcd.db", "--restore-skip-hash-check"]),
                 (RECOVERY, ["--recover-from=strata-1", "--recovery-id=20260301"]),
-                ({"recovery": {**RECOVERY["recovery"], "discardLaterCommits": True, "skipRevisions": True}},
-                 ["--recovery-discard-later-commits", "--recovery-skip-revisions"])):
+                ({"recovery": {**RECOVERY["recovery"], "discardLaterCommits": True, "keepRevision": True}},
+                 ["--recovery-discard-later-commits", "--keep-revision"])):
             self.assertEqual(flags, self.member_flags(values)[-len(flags):])
 
     def test_extra_variables_and_volumes_reach_the_members(self) -> None:
