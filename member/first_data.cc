@@ -25,7 +25,6 @@ constexpr Duration kArchivePollPeriod = std::chrono::seconds(3);
 constexpr Duration kFirstDataPoll = std::chrono::milliseconds(20);
 // How long an archive may delay a start that does not depend on it.
 constexpr Duration kArchivePatience = std::chrono::seconds(5);
-constexpr uint64_t kSnapshotRevisionBump = 1'000'000'000;
 
 // Reads only names, so it needs no key.
 StatusOr<bool> HasData(const archive::Archive& archive) {
@@ -251,7 +250,9 @@ StatusOr<server::StartFacts::Archive> FirstData::InspectArchive() const {
 Status FirstData::Restore(StartPlan::Cause cause) const {
   const RestoreSource source =
       cause == StartPlan::Cause::kOwnArchive
-          ? RestoreSource{.archive = options_.archive.url}
+          ? RestoreSource{.archive = options_.archive.url,
+                          .new_revision = options_.restore.new_revision,
+                          .keep_revision = options_.restore.keep_revision}
           : options_.restore;
   const std::string from = source.snapshot + source.archive;
   logger_->Info("the cluster has no data; restoring", {{"from", from}});
@@ -274,12 +275,8 @@ Status FirstData::RestoreSnapshot(server::RestoreOptions member) const {
   const RestoreSource& source = options_.restore;
   member.snapshot = source.snapshot;
   member.skip_hash_check = source.skip_hash_check;
-  if (source.new_revision) {
-    member.new_revision = Revision(*source.new_revision);
-  } else if (!source.keep_revision) {
-    member.bump_revision = kSnapshotRevisionBump;
-    member.mark_compacted = true;
-  }
+  member.new_revision = Revision(source.new_revision.value_or(0));
+  member.keep_revision = source.keep_revision;
   ASSIGN_OR_RETURN(const server::RestoredMember made,
                    server::RestoreSnapshot(options_.env, member, logger_));
   LogClearedAlarms(made.cleared_alarms, logger_);

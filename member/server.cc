@@ -36,6 +36,7 @@
 #include "rpc/services.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/identity.h"
+#include "server/directory/log_summary.h"
 #include "server/directory/restore.h"
 #include "server/directory/staging.h"
 #include "server/directory/start_plan.h"
@@ -132,6 +133,16 @@ void WarnIfMoved(const server::NodeOptions& options, const server::Node& node,
        {"in-member-list", JoinCommas(self->second.peer_urls)}});
 }
 
+// A member that is about to found or join a cluster has no log entry, and
+// ignores --force-new-cluster.
+bool SkipsRevisions(const ServerOptions& options,
+                    const server::NodeOptions& node) {
+  if (!node.force_new_cluster || options.restore.keep_revision) return false;
+  const auto log =
+      server::ReadLogSummary(options.env, server::DataPaths(node).wal);
+  return node.recovering || (log.ok() && log->last.index != LogIndex());
+}
+
 // Forces the new cluster with a node that serves nobody, because the revision
 // can move only after the whole log is applied. Takes the forcing out of
 // `node`.
@@ -145,11 +156,13 @@ Status ForceAndSkipRevisions(server::NodeOptions* node,
   RETURN_IF_ERROR(forced->Stop());
   forced.reset();
   node->force_new_cluster = node->recovering = false;
-  const Revision next = archive::RevisionBeyond(last);
+  // A member that has never had a peer has every write.
+  if (membership.removed.empty()) return Status::Ok();
+  const Revision next = server::RevisionBeyond(last);
   world.background = nullptr;
   RETURN_IF_ERROR(server::SkipRevisions(*node, world, membership, next));
-  world.logger->Warn(
-      "skipped revisions; all earlier ones are compacted",
+  world.logger->Info(
+      "moved the revision ahead, because writes may have been lost",
       {{"last-revision", last.value()}, {"revision", next.value()}});
   return Status::Ok();
 }
@@ -303,7 +316,6 @@ StatusOr<server::NodeOptions> RunningServer::Prepare(
       link_->start.recovery_id = options_.recovery_id;
       link_->start.discard_later_commits =
           options_.recovery_discard_later_commits;
-      link_->start.skips_revisions = options_.recovery_skip_revisions;
     }
     RETURN_IF_ERROR(PreparePeers(&node, listeners));
   }
@@ -390,7 +402,7 @@ Status RunningServer::OpenDirectory(server::NodeOptions node,
                             .after_flush = hooks_.after_flush,
                             .on_fatal = hooks_.on_fatal};
   world.random_seed = Random::SeedFromSystem();
-  if (node.recovering && options_.recovery_skip_revisions) {
+  if (SkipsRevisions(options_, node)) {
     RETURN_IF_ERROR(ForceAndSkipRevisions(&node, world));
   }
   logins_ = AddLoginThreads(&world);

@@ -131,9 +131,8 @@ recovery:
   id: ""
   # The pod waits if another pod's volume has later writes. This gives them up.
   discardLaterCommits: false
-  # Moves the revision ahead, so that clients that watch read everything again. This compacts the
-  # whole history.
-  skipRevisions: false
+  # By default the revision jumps ahead, so that clients that watch read everything again.
+  keepRevision: false
 
 # Whether to run the Job that replaces outdated pods while there is no quorum. It needs a Role.
 #   auto    in an upgrade that finds no majority of the pods ready
