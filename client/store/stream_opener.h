@@ -29,6 +29,10 @@ class StreamOpener {
   std::unique_ptr<Stream> Open(std::string_view method, Duration wait,
                                std::function<bool(std::string_view)> on_message,
                                std::function<void(const Status&)> on_end);
+  // For a call that has the same identity as the streams.
+  CallSettings identity() const {
+    return {.as = settings_.as, .token = settings_.token};
+  }
   // While this is true, the caller should not open a stream.
   bool backing_off() const { return timer_ != 0; }
 

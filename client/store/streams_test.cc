@@ -57,8 +57,9 @@ class StreamsTest : public testing::Test, public Channel {
     peer->reader = std::move(reader);
     return std::make_unique<PeerStream>(peer);
   }
-  void Call(std::string_view, std::string, const CallSettings&, Done) override {
-    ADD_FAILURE() << "a call instead of a stream";
+  void Call(std::string_view, std::string, const CallSettings&,
+            Done done) override {
+    calls_.push_back(std::move(done));
   }
   Lines endpoints() const override { return endpoints_; }
   Status SetEndpoints(const Lines& endpoints) override {
@@ -84,6 +85,7 @@ class StreamsTest : public testing::Test, public Channel {
   SimWorld world_;
   std::unique_ptr<SimLoop> loop_ = world_.NewLoop("channel");
   std::vector<std::unique_ptr<Peer>> peers_;  // of all streams so far
+  std::vector<Done> calls_;
   Lines endpoints_ = {"one"};
   bool has_user_ = true;
   int dropped_tokens_ = 0;
@@ -191,6 +193,34 @@ TEST_F(WatchesTest, ResumesAfterTheLastEventThroughAnyNumberOfTokens) {
     ASSERT_EQ(Seen(), Lines{"k@" + std::to_string(next)});
   }
   EXPECT_EQ(dropped_tokens_, 50);
+}
+
+TEST_F(WatchesTest, EndsIfTheStoreHasGoneBackButNotIfAMemberIsBehind) {
+  const auto resume_at = [this](int64_t revision) {
+    Break(UnavailableError("restart"));
+    last().Send(Created(revision));
+  };
+  const auto respond = [this](int64_t revision) {
+    etcdserverpb::RangeResponse response;
+    response.mutable_header()->set_revision(revision);
+    calls_.back()(response.SerializeAsString());
+  };
+  Watch("k");
+  last().Send(Created(9));
+  resume_at(9);
+  EXPECT_EQ(calls_.size(), 0);
+  resume_at(5);
+  ASSERT_EQ(calls_.size(), 1);
+  respond(9);
+  EXPECT_EQ(Seen(), Lines());
+
+  resume_at(5);
+  calls_.back()(UnavailableError("no leader"));
+  Wait();
+  ASSERT_EQ(calls_.size(), 3);
+  respond(8);
+  ASSERT_EQ(seen_.size(), 1);
+  EXPECT_TRUE(seen_[0].contains("gone back from revision 9 to 8"));
 }
 
 TEST_F(WatchesTest, ALimitEndsOnlyAWatchThatHasNeverRun) {

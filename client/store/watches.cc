@@ -1,6 +1,7 @@
 #include "client/store/watches.h"
 
 #include <algorithm>
+#include <chrono>
 
 #include "base/etcd_errors.h"
 #include "base/wire.h"
@@ -19,6 +20,8 @@ using Kind = WatchUpdate::Kind;
 constexpr size_t kStreamsMax = 16;
 // The watch ID of a response that concerns the whole stream.
 constexpr int64_t kWholeStream = -1;
+
+constexpr Duration kRecheckPause = std::chrono::milliseconds(250);
 
 // Fields of WatchRequest and WatchResponse.
 enum RequestField { kCreate = 1, kCancel = 2, kRequestProgress = 3 };
@@ -179,7 +182,8 @@ StatusOr<WatchedChange> WatchUpdate::Event::ToChange(
   return change;
 }
 
-Watches::Watches(Channel* channel) : opener_(channel, [this] { Place(); }) {}
+Watches::Watches(Channel* channel)
+    : channel_(channel), opener_(channel, [this] { Place(); }) {}
 
 Watches::~Watches() {
   lifetime_.End();
@@ -283,13 +287,44 @@ bool Watches::OnMessage(Link* link, std::string_view message) {
   watch.denied = false;
   watch.has_run = true;
   if (watch.spec.start == Revision()) watch.spec.start = update.revision + 1;
+  if (update.revision < watch.spec.seen) CheckStoreHas(id, watch.spec.seen);
+  watch.spec.seen = std::max(watch.spec.seen, update.revision);
   return Deliver(id, std::move(update));
+}
+
+// A member that is only behind shows an earlier revision too. A linearizable
+// read tells it from a store that has lost writes.
+void Watches::CheckStoreHas(Id id, Revision seen) {
+  const auto found = watches_.find(id);
+  if (found == watches_.end()) return;
+  const std::string key =
+      std::max(found->second->spec.key, std::string(1, '\0'));
+  const auto judge = [this, id, seen](const StatusOr<std::string>& response) {
+    const Code code = response.status().code();
+    if (code == Code::kUnavailable || code == Code::kDeadlineExceeded) {
+      channel_->loop()->After(kRecheckPause, lifetime_.Guard([this, id, seen] {
+        CheckStoreHas(id, seen);
+      }));
+    } else if (response.ok() && RevisionIn(*response) < seen) {
+      const Status gone_back = OutOfRangeError(
+          "the store has gone back from revision " +
+          std::to_string(seen.value()) + " to " +
+          std::to_string(RevisionIn(*response).value()) +
+          ", as after a restore; read the keys again, and start a new watch");
+      Deliver(id, Cancellation(gone_back));
+    }
+  };
+  channel_->Call("/etcdserverpb.KV/Range",
+                 Encode(RangeRequest{.range = {key}, .count_only = true},
+                        /*serializable=*/false),
+                 opener_.identity(), lifetime_.Guard(judge));
 }
 
 bool Watches::OnEvents(Id id, WatchUpdate update) {
   WatchSpec& spec = watches_.at(id)->spec;
   if (update.kind == Kind::kProgress) {
     spec.start = std::max(spec.start, update.revision + 1);
+    spec.seen = std::max(spec.seen, update.revision);
     return !spec.progress || Deliver(id, std::move(update));
   }
   // An etcd member that catches up may send events from before the start.
@@ -298,6 +333,7 @@ bool Watches::OnEvents(Id id, WatchUpdate update) {
     if (update.events.empty()) return true;
   }
   spec.start = RevisionOfEvent(update.events.back()) + 1;
+  spec.seen = std::max(spec.seen, spec.start - 1);
   return Deliver(id, std::move(update));
 }
 

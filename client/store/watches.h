@@ -35,6 +35,9 @@ struct WatchSpec {
   bool no_put = false;
   bool no_delete = false;
   bool stamps = false;  // ask for times and users, for the whole stream
+  // The store has shown this revision to the watch. Unlike `start`, it is never
+  // in the future.
+  Revision seen{};
 };
 
 struct WatchUpdate {
@@ -74,8 +77,9 @@ struct WatchUpdate {
 
 // The watch client of the library, stratactl and the gRPC proxy. A watch that
 // loses its stream resumes at any member, after the last revision that it
-// delivered: no event is lost, repeated or reordered. Bound to the channel's
-// loop, and destroyed before the channel is shut down.
+// delivered: no event is lost, repeated or reordered. It ends with OutOfRange
+// if it finds that the store has gone back to an earlier revision. Bound to the
+// channel's loop, and destroyed before the channel is shut down.
 //
 // Watches share a stream, but a stream keeps the token that it was opened with.
 // Once that is refused, new watches go to a new stream and running ones stay:
@@ -126,6 +130,8 @@ class Watches {
   // Takes a watch off its link, and closes a link that is left empty.
   void Unlink(Id id);
   bool OnMessage(Link* link, std::string_view message);
+  // Ends the watch if the store has not reached `seen`.
+  void CheckStoreHas(Id id, Revision seen);
   bool OnEvents(Id id, WatchUpdate update);
   bool OnSynced(Link* link, WatchUpdate update);
   bool OnCanceled(Link* link, Id id, WatchUpdate update);
@@ -134,6 +140,7 @@ class Watches {
   bool Deliver(Id id, WatchUpdate update);
   bool DeliverToAll(const std::set<Id>& ids, const WatchUpdate& update);
 
+  Channel* const channel_;
   // Shared, so that a watch outlives a call of its sink that removes it.
   std::map<Id, std::shared_ptr<Watch>> watches_;
   std::set<Id> waiting_;
