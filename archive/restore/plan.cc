@@ -12,7 +12,6 @@
 namespace strata::archive {
 namespace {
 
-
 // A target within the entries from `first` to before `limit`, whose times do
 // not go back. Earlier entries come before it, and later ones are beyond it.
 struct Search {
@@ -272,6 +271,16 @@ Status WithLastPoint(const Status& error, const Position& last) {
   return error.WithMessage(
       error.message() + "; the last point before it that can be restored is " +
       PositionText(last));
+}
+
+RestorePlan PlanBetween(const TimelineInfo& timeline, LogIndex from,
+                        const Position& end) {
+  RestorePlan plan = {.timeline = timeline.id(), .end = end};
+  for (const BaseName& base : timeline.bases) {
+    if (base.position.index <= from) plan.bases.push_back(base);
+  }
+  std::ranges::reverse(plan.bases);
+  return plan;
 }
 
 }  // namespace strata::archive

@@ -58,6 +58,10 @@ struct RestorePlan {
 StatusOr<RestorePlan> PlanRestore(const Archive& archive,
                                   const Catalog& catalog, const Target& target);
 
+// The plan that leads from the last base up to entry `from` to `end`.
+RestorePlan PlanBetween(const TimelineInfo& timeline, LogIndex from,
+                        const Position& end);
+
 // Whether an error of a Cursor is permanent: a bad object, or a gap.
 bool EndsTimeline(const Status& status);
 // Adds the last point that can be restored to such an error.

@@ -23,6 +23,7 @@ struct ReplayOptions {
   // Called often. An error, such as Canceled, ends the work.
   std::function<Status(const Progress&)> progress = nullptr;
   // Gets the error of a bad object that was not needed, as another one served.
+  // A restore also reports here what its user may not expect.
   std::function<void(const Status&)> warn = nullptr;
   // Skips compactions, so that the history reaches back to the base's.
   bool keep_history = false;
@@ -31,6 +32,10 @@ struct ReplayOptions {
   uint64_t resident_bytes = 0;
   // Of the database that the base and the entries are written to.
   Compression compression = Compression::kNone;
+  // For a restore: does not repeat the purges that followed its point.
+  bool keep_purged = false;
+  // For a restore: accepts a point before authentication was turned on.
+  bool disable_auth = false;
 
   Status Report(const Progress& now) const {
     return progress == nullptr ? Status::Ok() : progress(now);

@@ -12,7 +12,11 @@
 #include "base/host/reply.h"
 #include "base/memory.h"
 #include "engine/backends/btree_backend.h"
+#include "engine/keep/state/kept_state.h"
 #include "engine/keep/table.h"
+#include "engine/keep_requests.h"
+#include "engine/key_value.h"
+#include "engine/store/pinned_reader.h"
 #include "server/auth/password.h"
 #include "server/auth/simple_tokens.h"
 #include "server/directory/stored_cluster.h"
@@ -323,6 +327,56 @@ Status Replayer::Compact(Revision revision) {
   Status status = store_->Compact(revision, nullptr);
   store_->EndEntry(position_.index, term_);
   return status;
+}
+
+// The revision gets the time of the one before it, so that every member which
+// restores this point stores the same.
+Status Replayer::WriteWithoutEntry(const TxnRequest& txn) {
+  const int64_t micros = engine::KeptState(*store_->Pin()->keyspace())
+                             .WithTime(store_->revision())
+                             .micros;
+  if (micros != engine::keep::kUnknownTime)
+    store_->SetStamp({.micros = micros});
+  RETURN_IF_ERROR(store_->Txn(txn).status());
+  store_->EndEntry(position_.index, term_);
+  return WaitForFlusher(SIZE_MAX);
+}
+
+Status Replayer::Delete(const std::vector<std::string>& keys) {
+  TxnRequest txn;
+  for (const std::string& key : keys)
+    txn.success.emplace_back(DeleteRangeRequest{.range = {key}});
+  return keys.empty() ? Status::Ok() : WriteWithoutEntry(txn);
+}
+
+// A compaction leaves the deletes of its own revision, with their keys. So if
+// the last write has deleted a purged key, another revision must follow.
+Status Replayer::Purge(const std::vector<KeyBounds>& ranges) {
+  const auto names_purged_key = [&ranges](const engine::Change& change) {
+    std::string_view key;
+    return change.tombstone && engine::DecodeKey(change.kv, &key) &&
+           std::ranges::any_of(
+               ranges, [key](const auto& each) { return each.Contains(key); });
+  };
+  const Revision last = store_->revision();
+  ASSIGN_OR_RETURN(
+      engine::ChangeList list,
+      store_->ReadChanges({.from = last, .end = last + 1, .held = true}));
+  if (std::ranges::any_of(std::exchange(list, {}).changes, names_purged_key)) {
+    TxnRequest txn;
+    txn.success.emplace_back(
+        PutRequest{.key = engine::kPurgeKey, .value = "0"});
+    txn.success.emplace_back(DeleteRangeRequest{.range = {engine::kPurgeKey}});
+    RETURN_IF_ERROR(WriteWithoutEntry(txn));
+  }
+  for (const KeyBounds& keys : ranges) {
+    RETURN_IF_ERROR(store_->ChangeKept(
+        {.kind = engine::keep::KeepChange::Kind::kPurge, .purged = keys},
+        store_->revision(), nullptr));
+    store_->EndEntry(position_.index, term_);
+    has_purged_ = true;
+  }
+  return Status::Ok();
 }
 
 // A shrink also clears the free pages and the dictionaries.

@@ -14,6 +14,7 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "base/status.h"
+#include "engine/key_bounds.h"
 #include "engine/store/store.h"
 #include "server/state/command.h"
 #include "strata/storage_options.h"
@@ -47,6 +48,11 @@ class Replayer {
   StatusOr<bool> CheckHash(const HashCheckpoint& recorded);
   // Compacts without an entry, as `stratautl db compact` does.
   Status Compact(Revision revision);
+  // These two change the store without an entry, so only they and Close may
+  // follow. Delete takes a revision unless `keys` is empty. Purge removes the
+  // past of each range, and may take one too.
+  Status Delete(const std::vector<std::string>& keys);
+  Status Purge(const std::vector<KeyBounds>& ranges);
   // Writes all changes to the db file, erases what was purged, and closes it.
   Status Close();
 
@@ -68,6 +74,7 @@ class Replayer {
                   const server::Command& command);
   bool SkipsToKeepHistory(const etcdserverpb::InternalRaftRequest& request,
                           Revision recorded);
+  Status WriteWithoutEntry(const TxnRequest& txn);
   void Note(const Status& status);
   void Compacted(Revision revision);
   Status WaitForFlusher(size_t max_compactions);

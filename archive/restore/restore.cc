@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "archive/restore/later_changes.h"
 #include "archive/restore/replay.h"
 #include "base/bytes.h"
 #include "engine/backends/btree_backend.h"
@@ -44,15 +45,18 @@ StatusOr<Database> MakeDatabase(const Archive& archive, const RestorePlan& plan,
   ASSIGN_OR_RETURN(const std::unique_ptr<Replayer> replayer,
                    ReplayPlan(archive, plan, dir.Path("store"), options));
   const Position position = replayer->position();
-  if (new_revision != Revision() && new_revision <= position.revision) {
+  RETURN_IF_ERROR(HonorLaterChanges(
+      archive, plan, new_revision, dir.Path("later"), options, replayer.get()));
+  const Revision last = replayer->store().revision();
+  if (new_revision != Revision() && new_revision <= last) {
     return InvalidArgumentError("the new revision must be above " +
-                                std::to_string(position.revision.value()));
+                                std::to_string(last.value()));
   }
   RETURN_IF_ERROR(options.Report({"writing the result", 0, 1}));
   RETURN_IF_ERROR(replayer->Close());
-  Database database{.path = replayer->database(),
-                    .restored = {plan.timeline, position,
-                                 std::max(new_revision, position.revision)}};
+  Database database{
+      .path = replayer->database(),
+      .restored = {plan.timeline, position, std::max(new_revision, last)}};
   ASSIGN_OR_RETURN(
       database.backend,
       engine::OpenBtreeBackend(options.env, database.path, kScratchBtree,
@@ -130,7 +134,8 @@ StatusOr<Restored> RestoreArchive(const Archive& archive,
     options.Warn(FailedPreconditionError(warning));
   }
   const Revision highest = catalog.HighestRevision();
-  const Revision next = request.new_revision.value_or(server::RevisionBeyond(highest));
+  const Revision next =
+      request.new_revision.value_or(server::RevisionBeyond(highest));
   if (next != Revision() && next <= highest) {
     return InvalidArgumentError("the new revision must be above " +
                                 std::to_string(highest.value()) +

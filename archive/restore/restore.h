@@ -19,6 +19,8 @@
 // Unless `new_revision` is 0, the store moves to that revision, as by
 // server::BumpRevision. It is recorded in the archive, so that no other
 // restore takes it. If that fails, ReplayOptions::warn gets the error.
+//
+// The purges that followed the point are repeated: see later_changes.h.
 namespace strata::archive {
 
 struct Restored {

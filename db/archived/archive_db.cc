@@ -28,7 +28,7 @@ class StretchCache {
   StretchCache(std::unique_ptr<Replays> replays, std::vector<Stretch> stretches)
       : replays_(std::move(replays)),
         stretches_(std::move(stretches)),
-        purges_(replays_.get()) {}
+        purges_(replays_->purge_source()) {}
 
   Replays& replays() { return *replays_; }
   Revision newest() const { return stretches_.back().last.revision; }
@@ -50,7 +50,7 @@ class StretchCache {
  private:
   const std::unique_ptr<Replays> replays_;
   const std::vector<Stretch> stretches_;
-  PurgeFinder purges_;
+  archive::PurgeFinder purges_;
   std::list<std::pair<const Stretch*, Store>> cached_;  // last used first
 };
 
@@ -65,7 +65,7 @@ StatusOr<StretchCache::Store> StretchCache::At(Revision revision) {
   }
   if (cached_.size() == kCachedStores) cached_.pop_back();
   archive::RestorePlan plan =
-      PlanBetween(*stretch.timeline, stretch.base.index, stretch.last);
+      archive::PlanBetween(*stretch.timeline, stretch.base.index, stretch.last);
   StatusOr<Store> store = PastStore::Open(*replays_, &purges_, plan);
   // The damage may come after the revision.
   if (archive::EndsTimeline(store.status()) &&

@@ -45,7 +45,7 @@ Status AddStretches(Replays* replays, const archive::TimelineInfo& timeline,
   for (Stretch& stretch : *stretches) {
     if (stretch.last.revision != Revision()) continue;
     ASSIGN_OR_RETURN(const auto scratch,
-                     replays->Run(PlanBetween(
+                     replays->Run(archive::PlanBetween(
                          *stretch.timeline, stretch.base.index, stretch.last)));
     stretch.last = scratch->position();
   }

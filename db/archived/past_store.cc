@@ -35,10 +35,9 @@ class PastStore::View final : public ViewSource {
     if (past_->purges_.list.empty()) return deadlines;
     deadlines.resize(keys.size());
     for (size_t i = 0; i < keys.size(); ++i) {
-      const ArchivedPurge* const purge = past_->LastPurgeOf(keys[i]);
+      const archive::ArchivedPurge* const purge = past_->LastPurgeOf(keys[i]);
       if (purge == nullptr) continue;
-      RETURN_IF_ERROR(
-          past_->finder_.Load(past_->purges_, KeyBounds::OfKey(keys[i])));
+      RETURN_IF_ERROR(past_->LoadPurges(KeyBounds::OfKey(keys[i])));
       if (past_->Survivor(*purge, keys[i]) == nullptr)
         deadlines[i] = Timestamp();
     }
@@ -72,13 +71,19 @@ class PastStore::UnpurgedChanges final : public ChangeSource {
 };
 
 StatusOr<std::shared_ptr<const PastStore>> PastStore::Open(
-    const Replays& replays, PurgeFinder* finder,
+    const Replays& replays, archive::PurgeFinder* finder,
     const archive::RestorePlan& plan) {
-  const std::shared_ptr<PastStore> past(new PastStore(finder));
+  const std::shared_ptr<PastStore> past(new PastStore(&replays, finder));
   ASSIGN_OR_RETURN(past->scratch_, replays.Run(plan));
-  ASSIGN_OR_RETURN(past->purges_,
-                   finder->After(plan.timeline, *past->scratch_));
+  ASSIGN_OR_RETURN(past->purges_, finder->After(plan.timeline, past->position(),
+                                                past->store()));
+  RETURN_IF_ERROR(past->purges_.lost);
   return std::shared_ptr<const PastStore>(past);
+}
+
+Status PastStore::LoadPurges(const KeyBounds& keys) const {
+  RETURN_IF_ERROR(finder_.Load(purges_, keys));
+  return replays_.Poll();
 }
 
 Revision PastStore::floor() const {
@@ -120,7 +125,7 @@ StatusOr<std::vector<HistoryGap>> PastStore::Gaps(const KeyBounds& keys,
 
 StatusOr<std::vector<WatchedChange>> PastStore::History(
     std::string_view key, const HistoryOptions& options) const {
-  RETURN_IF_ERROR(finder_.Load(purges_, KeyBounds::OfKey(key)));
+  RETURN_IF_ERROR(LoadPurges(KeyBounds::OfKey(key)));
   ASSIGN_OR_RETURN(auto changes, embed::ReadHistory(store(), key, options));
   RemovePurged(&changes);
   return changes;
@@ -132,21 +137,22 @@ StatusOr<std::unique_ptr<ChangeSource>> PastStore::Changes(
   ASSIGN_OR_RETURN(auto all,
                    embed::NewStoredChanges(std::make_shared<embed::CallGate>(),
                                            &store(), options));
-  RETURN_IF_ERROR(finder_.Load(purges_, keys));
+  RETURN_IF_ERROR(LoadPurges(keys));
   return std::unique_ptr<ChangeSource>(
       std::make_unique<UnpurgedChanges>(shared_from_this(), std::move(all)));
 }
 
-const ArchivedPurge* PastStore::LastPurgeOf(std::string_view key) const {
-  const ArchivedPurge* last = nullptr;
-  for (const ArchivedPurge* const purge : purges_.list) {
+const archive::ArchivedPurge* PastStore::LastPurgeOf(
+    std::string_view key) const {
+  const archive::ArchivedPurge* last = nullptr;
+  for (const archive::ArchivedPurge* const purge : purges_.list) {
     if (purge->keys.Contains(key)) last = purge;
   }
   return last;
 }
 
-const engine::keep::Floor* PastStore::Survivor(const ArchivedPurge& purge,
-                                               std::string_view key) const {
+const engine::keep::Floor* PastStore::Survivor(
+    const archive::ArchivedPurge& purge, std::string_view key) const {
   if (purges_.branched || !purge.survivors) return nullptr;
   const auto found = purge.survivors->find(key);
   return found == purge.survivors->end() ? nullptr : &found->second;
@@ -155,7 +161,8 @@ const engine::keep::Floor* PastStore::Survivor(const ArchivedPurge& purge,
 void PastStore::RemovePurged(std::vector<WatchedChange>* changes) const {
   std::vector<WatchedChange> left;
   for (WatchedChange& change : *changes) {
-    if (const ArchivedPurge* const purge = LastPurgeOf(change.kv->key)) {
+    if (const archive::ArchivedPurge* const purge =
+            LastPurgeOf(change.kv->key)) {
       const auto* const stayed = Survivor(*purge, change.kv->key);
       if (stayed == nullptr || stayed->revision != change.kv->mod_revision)
         continue;
@@ -173,7 +180,7 @@ void PastStore::RemovePurged(std::vector<WatchedChange>* changes) const {
 
 StatusOr<std::vector<HistoryGap>> PastStore::PurgeGaps(
     const KeyBounds& keys, Revision revision) const {
-  RETURN_IF_ERROR(finder_.Load(purges_, keys));
+  RETURN_IF_ERROR(LoadPurges(keys));
   std::vector<HistoryGap> gaps;
   const auto add = [&gaps](const KeyBounds& span, engine::keep::Floor floor) {
     gaps.push_back(
@@ -183,7 +190,7 @@ StatusOr<std::vector<HistoryGap>> PastStore::PurgeGaps(
          .oldest_revision = floor.revision,
          .oldest_time = engine::Stamp{.micros = floor.micros}.time()});
   };
-  for (const ArchivedPurge* const purge : purges_.list) {
+  for (const archive::ArchivedPurge* const purge : purges_.list) {
     const KeyBounds span = purge->keys.Within(keys);
     if (span.empty()) continue;
     if (purges_.branched || !purge->survivors) {

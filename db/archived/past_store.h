@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
+#include "archive/restore/purges.h"
 #include "base/status.h"
-#include "db/archived/purges.h"
 #include "db/archived/replays.h"
 #include "engine/key_bounds.h"
 #include "strata/db.h"
@@ -24,7 +24,7 @@ class PastStore : public std::enable_shared_from_this<PastStore> {
  public:
   // `replays` and `finder` outlive the result.
   static StatusOr<std::shared_ptr<const PastStore>> Open(
-      const Replays& replays, PurgeFinder* finder,
+      const Replays& replays, archive::PurgeFinder* finder,
       const archive::RestorePlan& plan);
 
   archive::Position position() const { return scratch_->position(); }
@@ -47,20 +47,23 @@ class PastStore : public std::enable_shared_from_this<PastStore> {
   class View;
   class UnpurgedChanges;
 
-  explicit PastStore(PurgeFinder* finder) : finder_(*finder) {}
+  PastStore(const Replays* replays, archive::PurgeFinder* finder)
+      : replays_(*replays), finder_(*finder) {}
+  Status LoadPurges(const KeyBounds& keys) const;
   const engine::Store& store() const { return scratch_->store(); }
-  const ArchivedPurge* LastPurgeOf(std::string_view key) const;
+  const archive::ArchivedPurge* LastPurgeOf(std::string_view key) const;
   // These two require that the purges of the keys are loaded.
-  const engine::keep::Floor* Survivor(const ArchivedPurge& purge,
+  const engine::keep::Floor* Survivor(const archive::ArchivedPurge& purge,
                                       std::string_view key) const;
   void RemovePurged(std::vector<WatchedChange>* changes) const;
   // In no order. They may overlap.
   StatusOr<std::vector<HistoryGap>> PurgeGaps(const KeyBounds& keys,
                                               Revision revision) const;
 
-  PurgeFinder& finder_;
+  const Replays& replays_;
+  archive::PurgeFinder& finder_;
   std::unique_ptr<archive::ScratchStore> scratch_;
-  LaterPurges purges_;
+  archive::LaterPurges purges_;
 };
 
 }  // namespace strata::archived

@@ -41,14 +41,4 @@ void Replays::Warn(const std::string& text) {
   if (warned_.insert(text).second) options_.warn(text);
 }
 
-archive::RestorePlan PlanBetween(const archive::TimelineInfo& timeline,
-                                 LogIndex from, const archive::Position& end) {
-  archive::RestorePlan plan = {.timeline = timeline.id(), .end = end};
-  for (const archive::BaseName& base : timeline.bases) {
-    if (base.position.index <= from) plan.bases.push_back(base);
-  }
-  std::ranges::reverse(plan.bases);
-  return plan;
-}
-
 }  // namespace strata::archived

@@ -9,6 +9,7 @@
 #include "archive/format/catalog.h"
 #include "archive/restore/open.h"
 #include "archive/restore/plan.h"
+#include "archive/restore/purges.h"
 #include "archive/restore/scratch_store.h"
 #include "base/loop.h"
 #include "base/status.h"
@@ -25,6 +26,9 @@ class Replays {
   const archive::Archive& archive() const { return opened_->archive; }
   const archive::Catalog& catalog() const { return catalog_; }
   const archive::ReplayOptions& options() const { return replay_; }
+  archive::PurgeFinder::Source purge_source() const {
+    return {&archive(), &catalog_, &replay_, options_.temp_dir};
+  }
 
   StatusOr<std::unique_ptr<archive::ScratchStore>> Run(
       const archive::RestorePlan& plan) const {
@@ -46,10 +50,6 @@ class Replays {
   archive::Catalog catalog_;
   std::set<std::string> warned_;
 };
-
-// The plan that leads from the last base up to entry `from` to `end`.
-archive::RestorePlan PlanBetween(const archive::TimelineInfo& timeline,
-                                 LogIndex from, const archive::Position& end);
 
 }  // namespace strata::archived
 

@@ -134,7 +134,9 @@ class BackupRestore {
         archive::RestoreArchive(
             archive::Archive(store.get(), std::move(keys)), request,
             {.env = env_,
-             .warn = [this](const Status& error) { Warn(error.message()); }}));
+             .warn = [this](const Status& error) { Warn(error.message()); },
+             .keep_purged = options_.keep_purged,
+             .disable_auth = options_.disable_auth}));
     WarnOfAlarms(restored.cleared_alarms);
     return restored.position.revision;
   }

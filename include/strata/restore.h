@@ -41,6 +41,13 @@ struct RestoreBackupOptions {
   // With kZstd the store is compressed while it is written, so the disk needs
   // no space for its plain size. Open it with the same setting.
   Compression compression = Compression::kNone;
+
+  // A restore of an archive repeats the purges that followed its point, and
+  // deletes each key whose value they have removed. This takes them back.
+  bool keep_purged = false;
+  // Accepts a point of an archive from before authentication was turned on.
+  // Without it, the restore returns FailedPrecondition.
+  bool disable_auth = false;
 };
 
 // Creates a store in `directory` from `source`: the path of a snapshot file, or

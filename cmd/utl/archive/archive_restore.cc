@@ -35,6 +35,8 @@ struct ArchiveRestoreOptions {
   std::string snapshot = {};
   int64_t new_revision = 0;
   bool keep_revision = false;
+  bool keep_purged = false;
+  bool disable_auth = false;
   bool dry_run = false;
 };
 
@@ -287,7 +289,9 @@ class ArchiveRestore {
 
   Status Restore() {
     const archive::Archive& archive = session_.archive();
-    const archive::ReplayOptions replay = session_.replay_options();
+    archive::ReplayOptions replay = session_.replay_options();
+    replay.keep_purged = options_.keep_purged;
+    replay.disable_auth = options_.disable_auth;
     ASSIGN_OR_RETURN(
         const archive::Restored restored,
         options_.snapshot.empty()
@@ -297,6 +301,7 @@ class ArchiveRestore {
                                   options_.snapshot, replay));
     origin_.position = restored.position;
     member_ = restored.member;
+    revision_ = restored.revision;
     session_.HideProgress();
     *context_.err << server::ClearedAlarmsNote(restored.cleared_alarms)
                   << RootOwnerNote(context_.env,
@@ -318,7 +323,8 @@ class ArchiveRestore {
         {"base_revision", base.revision.value()},
         {"segments", plan_.segments},
         {"entries_replayed", end.index - std::min(base.index, end.index)},
-        {"new_revision", std::max(origin_.new_revision, end.revision).value()}};
+        {"new_revision",
+         std::max({origin_.new_revision, end.revision, revision_}).value()}};
     if (plan_.target.time) {
       fields["to_time"] = archive::TimeText(*plan_.target.time);
     }
@@ -331,7 +337,12 @@ class ArchiveRestore {
     } else {
       fields["snapshot"] = options_.snapshot;
     }
-    if (has_peers_) fields["other_members"] = ExactArguments(origin_);
+    if (has_peers_) {
+      fields["other_members"] =
+          ExactArguments(origin_) +
+          (options_.keep_purged ? " --keep-purged" : "") +
+          (options_.disable_auth ? " --disable-auth" : "");
+    }
     if (options_.dry_run) {
       fields["dry_run"] = true;
     } else {
@@ -347,6 +358,7 @@ class ArchiveRestore {
   ArchiveSession& session_;
   const int64_t began_;
   server::RestoredMember member_;
+  Revision revision_;  // of the result; 0 in a dry run
   bool has_peers_ = false;
   bool is_relative_ = false;
   archive::RestorePlan plan_;
@@ -402,6 +414,10 @@ void AddArchiveRestoreFlags(ArchiveRestoreOptions* options,
   flags->Add("new-revision", &options->new_revision,
              "The revision to move to (default: at least a billion above any "
              "in the archive)");
+  flags->Add("keep-purged", &options->keep_purged,
+             "Bring back what was purged after the restored point");
+  flags->Add("disable-auth", &options->disable_auth,
+             "Accept a point from before authentication was turned on");
   flags->Add("snapshot", &options->snapshot,
              "Write this snapshot file, which etcd restores too, instead of a "
              "data directory");
