@@ -9,6 +9,7 @@
 #include "engine/history_gap.h"
 #include "engine/keep/read/past_range.h"
 #include "engine/keep/read/past_reader.h"
+#include "engine/keep/read/skips.h"
 
 namespace strata::archived {
 
@@ -78,6 +79,7 @@ StatusOr<std::shared_ptr<const PastStore>> PastStore::Open(
   ASSIGN_OR_RETURN(past->purges_, finder->After(plan.timeline, past->position(),
                                                 past->store()));
   RETURN_IF_ERROR(past->purges_.lost);
+  ASSIGN_OR_RETURN(past->skipped_to_, engine::LastSkippedTo(past->store()));
   return std::shared_ptr<const PastStore>(past);
 }
 
@@ -87,9 +89,8 @@ Status PastStore::LoadPurges(const KeyBounds& keys) const {
 }
 
 Revision PastStore::floor() const {
-  return engine::KeptState(*store().Pin()->keyspace())
-      .policy()
-      .Base(store().compact_revision());
+  const engine::KeptState kept(*store().Pin()->keyspace());
+  return std::max(kept.policy().Base(store().compact_revision()), skipped_to_);
 }
 
 StatusOr<Revision> PastStore::RevisionAt(Timestamp time) const {

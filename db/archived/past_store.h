@@ -28,7 +28,8 @@ class PastStore : public std::enable_shared_from_this<PastStore> {
       const archive::RestorePlan& plan);
 
   archive::Position position() const { return scratch_->position(); }
-  // The oldest revision of the keys without a rule.
+  // The oldest revision from which the keys without a rule have every one. A
+  // jump keeps the earlier history, but lacks the revisions that it skips.
   Revision floor() const;
 
   // As the calls of Db, with explicit revisions.
@@ -64,6 +65,7 @@ class PastStore : public std::enable_shared_from_this<PastStore> {
   archive::PurgeFinder& finder_;
   std::unique_ptr<archive::ScratchStore> scratch_;
   archive::LaterPurges purges_;
+  Revision skipped_to_;
 };
 
 }  // namespace strata::archived

@@ -12,6 +12,7 @@
 #include "engine/backends/btree_backend.h"
 #include "engine/btree/zstd/image_writer.h"
 #include "engine/index/time_table.h"
+#include "engine/keep/read/skips.h"
 #include "engine/keep/table.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
@@ -283,12 +284,10 @@ Status WriteLog(Env* env, const DataPaths& paths, const NewMember& made,
 // Adds the changes that keep all present history readable for Strata's own
 // calls after a compaction of everything. As after a purge, the store saves
 // that history before it erases any, and holds it until users compact.
-Status HoldHistory(const engine::View& view, engine::Batch* batch) {
+Status HoldHistory(const engine::View& view, Revision compacted,
+                   engine::Batch* batch) {
   namespace keep = engine::keep;
   ASSIGN_OR_RETURN(const std::optional<keep::Plan> plan, keep::ReadPlan(view));
-  ASSIGN_OR_RETURN(
-      const Revision compacted,
-      engine::ReadCompaction(view, engine::meta::kScheduledCompact));
   keep::Policy policy = plan ? plan->policy : keep::Policy();
   if (policy.holds()) return Status::Ok();
   policy.purged = std::max(policy.Purged(compacted), Revision());
@@ -388,7 +387,13 @@ Status BumpRevision(engine::Backend* database, Revision revision,
   batch->Put(engine::Table::kMeta, engine::meta::kScheduledCompact, key.view());
   ASSIGN_OR_RETURN(const auto view, database->NewView());
   RETURN_IF_ERROR(engine::StampSkippedTo(*view, revision, batch));
-  return HoldHistory(*view, batch);
+  ASSIGN_OR_RETURN(const Revision newest, NewestRevision(*view));
+  ASSIGN_OR_RETURN(
+      const Revision compacted,
+      engine::ReadCompaction(*view, engine::meta::kScheduledCompact));
+  RETURN_IF_ERROR(engine::RecordSkip(
+      *view, std::max({newest, compacted, Revision(1)}), revision, batch));
+  return HoldHistory(*view, compacted, batch);
 }
 
 // The log does not lead to the new revision, so a raft snapshot must keep it

@@ -8,6 +8,7 @@
 
 #include "engine/errors.h"
 #include "engine/keep/read/past_reader.h"
+#include "engine/keep/read/skips.h"
 #include "engine/keep_requests.h"
 #include "engine/key_value.h"
 #include "engine/store/pinned_reader.h"
@@ -118,6 +119,8 @@ Status PastChanges::ReadSome(const Store& store, const TakeChange& take) {
   PastReader past(*pinned);
   const bool reverse = position_.reverse;
   if (reverse && position_.done()) return Status::Ok();
+  if (!selection_.skip_gaps && !reverse && position_.after == start_.after)
+    RETURN_IF_ERROR(CheckNotSkipped(store, start_.after));
   if (!selection_.skip_gaps)
     RETURN_IF_ERROR(
         past.CheckFloors(keys_, position_.next() - 1, position_.until));
