@@ -270,11 +270,11 @@ class RecoveryTest(unittest.TestCase):
         returning.kill()
         wipe(lost)
         launch([survivor])
-        survivor.wait("the warning", lambda: "Warning: the archive has revision" in
+        survivor.wait("the refusal", lambda: "Error: the archive has revision" in
                       ctl(survivor, "cluster", "recover", "--dry-run").stdout, PATIENCE_S)
-        done = ctl(survivor, "cluster", "recover", answer="y\ny\n")
+        done = ctl(survivor, "cluster", "recover", "--discard-later-commits", answer="y\n")
         self.assertEqual(done.returncode, 0, done.stdout + survivor.log_tail())
-        self.assertIn("compact the whole history?", done.stdout)
+        self.assertIn("The revision moves a billion ahead", done.stdout)
         logs(survivor, "the archive may have later writes")
 
         # These must not get the old revisions from a replay of the survivor's log.

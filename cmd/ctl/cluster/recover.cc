@@ -178,8 +178,8 @@ void PrintSurvivors(const Survivors& survivors, std::ostream& out) {
 
 // A survivor that was down for long may not know the archive's newest timeline,
 // so all of them are consulted.
-void WarnOfArchive(const Survivors& survivors, const Survivor& chosen,
-                   std::ostream& err) {
+Status CheckArchive(const Survivors& survivors, const Survivor& chosen,
+                    const RecoverOptions& options, std::ostream& err) {
   uint64_t archived = 0;
   std::string error;
   for (const Survivor& survivor : survivors) {
@@ -187,13 +187,20 @@ void WarnOfArchive(const Survivors& survivors, const Survivor& chosen,
     if (error.empty()) error = survivor.archive_error;
   }
   if (archived > chosen.revision) {
-    err << "Warning: the archive has revision " << archived << ", and "
-        << chosen.name << " only " << chosen.revision
-        << ". To keep the later writes, restore the archive instead.\n";
+    const std::string loss =
+        "the archive has revision " + std::to_string(archived) + ", and " +
+        chosen.name + " only " + std::to_string(chosen.revision) +
+        ". To keep the later writes, restore the archive instead";
+    if (!options.discard_later_commits) {
+      return FailedPreconditionError(
+          loss + "; to lose them, pass --discard-later-commits");
+    }
+    err << "Warning: " << loss << ".\n";
   } else if (archived == 0 && !error.empty()) {
     err << "Warning: cannot tell whether the archive has later writes ("
         << error << "); check with `stratautl archive list`.\n";
   }
+  return Status::Ok();
 }
 
 void PrintConsequences(const Survivors& survivors, const Survivor& chosen,
@@ -349,7 +356,7 @@ Status RecoverCluster(Context& context, const RecoverOptions& options) {
     RETURN_IF_ERROR(CheckNothingIsDiscarded(survivors, *chosen));
   }
   PrintConsequences(survivors, *chosen, options.keep_revision, *context.out);
-  WarnOfArchive(survivors, *chosen, *context.err);
+  RETURN_IF_ERROR(CheckArchive(survivors, *chosen, options, *context.err));
   ASSIGN_OR_RETURN(const auto order,
                    ConfirmRecovery(context, options, *chosen));
   if (!order) return Status::Ok();
@@ -376,8 +383,9 @@ void AddCluster(Command* root) {
           ->Add("recover", "Continues from the best survivor of a lost quorum");
   recover->flags.Add("member", &options->member,
                      "Continue from this member instead of the best");
-  recover->flags.Add("discard-later-commits", &options->discard_later_commits,
-                     "Continue even if another survivor has a later log");
+  recover->flags.Add(
+      "discard-later-commits", &options->discard_later_commits,
+      "Continue even if a survivor or the archive has later writes");
   recover->flags.Add("keep-revision", &options->keep_revision,
                      "Do not move the revision ahead; only safe if no client "
                      "has seen a later one");
