@@ -363,10 +363,10 @@ class Kine(Case):
         self.assertEqual(harness.live_keys(self.instance().ask("kv/range", EVERYTHING)), {
             encoded("/tenant/pod"): (encoded(b"\0\xff"), 2, 3, 2, 600), encoded("/bootstrap/1"): ("", 4, 4, 1, 0)})
 
-    def test_moving_an_encrypted_value_gets_a_warning(self):
+    def test_moving_an_encrypted_value_is_refused(self):
         KineTable(self.sql).put("/registry/secrets/a", b"k8s:enc:aesgcm:v1:key:x")
-        self.succeeds(*self.arguments(), "--to-prefix=/tenant")
-        self.assertIn("cannot decrypt", self.stderr)
+        self.fails("cannot decrypt", *self.arguments(), "--to-prefix=/tenant")
+        self.succeeds(*self.arguments())
 
     def test_other_tables_are_refused(self):
         self.fails("has no table kine", *self.arguments())

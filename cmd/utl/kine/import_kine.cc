@@ -37,13 +37,12 @@ bool IsBoundToItsKey(std::string_view value) {
 
 // Visits the keys, with those in the folder `from` moved to the folder `to`.
 Status ForEachMovedKey(KineTable* table, std::string from, std::string to,
-                       std::ostream* err, const KineTable::Visitor& visit) {
+                       const KineTable::Visitor& visit) {
   if (to.empty()) return table->ForEachKey(visit);
   for (std::string* folder : {&from, &to}) {
     if (!folder->ends_with('/')) *folder += '/';
   }
   bool found = false;
-  bool warned = false;
   RETURN_IF_ERROR(table->ForEachKey([&](KeyValue kv) {
     if (!kv.key.starts_with(from)) {
       if (!kv.key.starts_with(to)) return visit(kv);
@@ -53,12 +52,12 @@ Status ForEachMovedKey(KineTable* table, std::string from, std::string to,
           "choose another prefix");
     }
     found = true;
-    if (from != to && IsBoundToItsKey(kv.value) &&
-        !std::exchange(warned, true)) {
-      *err << "warning: Kubernetes cannot decrypt values of aesgcm or kms "
-              "under another prefix, such as "
-           << Printable(kv.key)
-           << "; store them unencrypted first, or omit --to-prefix\n";
+    if (from != to && IsBoundToItsKey(kv.value)) {
+      return FailedPreconditionError(
+          "Kubernetes cannot decrypt values of aesgcm or kms under another "
+          "prefix, such as " +
+          Printable(kv.key) +
+          "; store them unencrypted first, or omit --to-prefix");
     }
     const std::string key = to + std::string(kv.key.substr(from.size()));
     kv.key = key;
@@ -101,8 +100,8 @@ StatusOr<uint64_t> CopyKeys(const Context& context, KineTable* table,
     written = bytes;
     return transfer->Report("reading kine's table", bytes, 0);
   };
-  RETURN_IF_ERROR(ForEachMovedKey(table, options.from_prefix, options.to_prefix,
-                                  context.err, add));
+  RETURN_IF_ERROR(
+      ForEachMovedKey(table, options.from_prefix, options.to_prefix, add));
   RETURN_IF_ERROR(database->Write(batch));
   return keys;
 }
