@@ -238,8 +238,7 @@ StartPlan PlanWithLog(const StartFacts& facts) {
     return {Action::kForce, Cause::kForceFlag,
             FailedPreconditionError(
                 "--force-new-cluster compares no logs, and loses any writes "
-                "that only other members have. Their revisions are used again, "
-                "so restart clients that watch or cache")};
+                "that only other members have")};
   }
   StartPlan plan{Action::kOpen, Cause::kHasData,
                  NotRestoring(facts.flags, "this member has data")};
