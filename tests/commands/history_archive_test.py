@@ -142,6 +142,9 @@ class FromArchive(unittest.TestCase):
         self.segment(9).unlink()
         self.assertIn("lacks the entry of a purge", self.read("get token --at 4", 1))
         self.assertEqual(self.read("get token"), "token\nrotated\n")
+        restore = [STRATAUTL, "archive", "restore", self.archive.url, "--to=4", f"--data-dir={self.archive.root}/new"]
+        self.assertIn("pass --keep-purged", run(*restore).stderr)
+        self.assertEqual(run(*restore, "--keep-purged").returncode, 0)
 
     def test_history_continues_behind_a_restore(self) -> None:
         self.serve()
