@@ -12,8 +12,6 @@
 namespace strata::archive {
 namespace {
 
-constexpr int64_t kRevisionMargin = 1'000'000'000;
-
 // A target within the entries from `first` to before `limit`, whose times do
 // not go back. Earlier entries come before it, and later ones are beyond it.
 struct Search {
@@ -275,11 +273,14 @@ Status WithLastPoint(const Status& error, const Position& last) {
       PositionText(last));
 }
 
-// Rounding keeps the result the same while a few more revisions are archived.
-Revision RevisionBeyond(Revision highest) {
-  const int64_t margins = std::min(highest.value() / kRevisionMargin + 2,
-                                   INT64_MAX / kRevisionMargin);
-  return Revision(margins * kRevisionMargin);
+RestorePlan PlanBetween(const TimelineInfo& timeline, LogIndex from,
+                        const Position& end) {
+  RestorePlan plan = {.timeline = timeline.id(), .end = end};
+  for (const BaseName& base : timeline.bases) {
+    if (base.position.index <= from) plan.bases.push_back(base);
+  }
+  std::ranges::reverse(plan.bases);
+  return plan;
 }
 
 }  // namespace strata::archive

@@ -58,14 +58,14 @@ struct RestorePlan {
 StatusOr<RestorePlan> PlanRestore(const Archive& archive,
                                   const Catalog& catalog, const Target& target);
 
+// The plan that leads from the last base up to entry `from` to `end`.
+RestorePlan PlanBetween(const TimelineInfo& timeline, LogIndex from,
+                        const Position& end);
+
 // Whether an error of a Cursor is permanent: a bad object, or a gap.
 bool EndsTimeline(const Status& status);
 // Adds the last point that can be restored to such an error.
 Status WithLastPoint(const Status& error, const Position& last);
-
-// The revision for a new cluster: a round number, at least a billion
-// above `highest`, such as Catalog::HighestRevision().
-Revision RevisionBeyond(Revision highest);
 
 }  // namespace strata::archive
 

@@ -12,9 +12,11 @@
 #include "engine/backends/btree_backend.h"
 #include "engine/btree/zstd/image_writer.h"
 #include "engine/index/time_table.h"
+#include "engine/keep/read/skips.h"
 #include "engine/keep/table.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
+#include "engine/store/restore.h"
 #include "engine/store/shared_task.h"
 #include "proto/rpc.pb.h"
 #include "server/directory/data_dir.h"
@@ -31,6 +33,7 @@ namespace {
 // A file of whole sectors and 32 bytes more ends in its SHA-256.
 constexpr uint64_t kSectorBytes = 512;
 constexpr uint64_t kPieceBytes = 1 << 20;
+constexpr int64_t kRevisionMargin = 1'000'000'000;
 // A smaller snapshot, as in a simulation, is restored without a second thread.
 constexpr uint64_t kReadAheadFromBytes = 16 << 20;
 
@@ -40,6 +43,11 @@ struct NewMember {
   std::vector<snapshot::MemberRecord> members = {};
   ClusterId cluster = {};
 };
+
+bool JumpsByDefault(const RestoreOptions& options) {
+  return !options.keep_revision && options.bump_revision == 0 &&
+         options.new_revision == Revision();
+}
 
 StatusOr<NewMember> Describe(const RestoreOptions& options) {
   if ((options.bump_revision > 0) != options.mark_compacted) {
@@ -199,10 +207,12 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
       engine::OpenBtreeBackend(env, path, btree, logger, options.compression));
   RETURN_IF_ERROR(CheckPages(backend.get(), path));
   engine::Batch batch;
-  Revision newest;
+  Revision newest, compacted;
   {
     ASSIGN_OR_RETURN(const auto view, backend->NewView());
     ASSIGN_OR_RETURN(newest, NewestRevision(*view));
+    ASSIGN_OR_RETURN(compacted, engine::ReadCompaction(
+                                    *view, engine::meta::kScheduledCompact));
     ASSIGN_OR_RETURN(*alarms, ClearAlarms(*view, &batch));
     RETURN_IF_ERROR(EraseAll(*view, engine::Table::kMembers, &batch));
     RETURN_IF_ERROR(EraseAll(*view, engine::Table::kMembersRemoved, &batch));
@@ -223,6 +233,10 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
                                   std::to_string(newest.value()));
     }
     newest = options.new_revision;
+    RETURN_IF_ERROR(BumpRevision(backend.get(), newest, &batch));
+  }
+  if (JumpsByDefault(options)) {
+    newest = RevisionBeyond(std::max(newest, compacted));
     RETURN_IF_ERROR(BumpRevision(backend.get(), newest, &batch));
   }
   for (const snapshot::MemberRecord& member : made.members) {
@@ -267,6 +281,31 @@ Status WriteLog(Env* env, const DataPaths& paths, const NewMember& made,
   return wal->Sync();
 }
 
+// Adds the changes that keep all present history readable for Strata's own
+// calls after a compaction of everything. As after a purge, the store saves
+// that history before it erases any, and holds it until users compact.
+Status HoldHistory(const engine::View& view, Revision compacted,
+                   engine::Batch* batch) {
+  namespace keep = engine::keep;
+  ASSIGN_OR_RETURN(const std::optional<keep::Plan> plan, keep::ReadPlan(view));
+  keep::Policy policy = plan ? plan->policy : keep::Policy();
+  if (policy.holds()) return Status::Ok();
+  policy.purged = std::max(policy.Purged(compacted), Revision());
+  policy.held = {.revision = policy.Base(compacted)};
+  ASSIGN_OR_RETURN(const Revision sealed, engine::SealedRevision(view));
+  if (policy.held.revision == Revision(1)) {
+    policy.held.micros = 0;
+  } else if (policy.held.revision <= sealed) {
+    engine::TimeBlock times;
+    RETURN_IF_ERROR(engine::ReadTimeBlock(view, policy.held.revision, &times));
+    if (const engine::Stamp& stamp = times[policy.held.revision]; stamp.known())
+      policy.held.micros = stamp.micros;
+  }
+  batch->Put(engine::Table::kKept, {&keep::kPolicyRow, 1},
+             keep::EncodeRow(policy));
+  return Status::Ok();
+}
+
 // Takes a raft snapshot at the last entry that the database has applied.
 Status SnapshotAtApplied(Env* env, const DataPaths& paths,
                          const snapshot::Membership& membership, DataDir* dir) {
@@ -306,6 +345,13 @@ StatusOr<Revision> NewestRevision(const engine::View& view) {
   return Revision(static_cast<int64_t>(low));
 }
 
+// Rounding keeps the result the same while a few more revisions are written.
+Revision RevisionBeyond(Revision highest) {
+  const int64_t margins = std::min(highest.value() / kRevisionMargin + 2,
+                                   INT64_MAX / kRevisionMargin);
+  return Revision(margins * kRevisionMargin);
+}
+
 StatusOr<std::vector<std::string>> ClearAlarms(const engine::View& view,
                                                engine::Batch* batch) {
   std::vector<std::string> alarms;
@@ -333,7 +379,7 @@ std::string ClearedAlarmsNote(const std::vector<std::string>& alarms) {
 }
 
 // Like etcdutl, writes a change without a key at the bumped revision. That sets
-// the store's revision, and all earlier revisions are compacted.
+// the store's revision, and etcd's calls find all earlier revisions compacted.
 Status BumpRevision(engine::Backend* database, Revision revision,
                     engine::Batch* batch) {
   const engine::RevisionKey key({.main = revision}, /*tombstone=*/false);
@@ -341,17 +387,13 @@ Status BumpRevision(engine::Backend* database, Revision revision,
   batch->Put(engine::Table::kMeta, engine::meta::kScheduledCompact, key.view());
   ASSIGN_OR_RETURN(const auto view, database->NewView());
   RETURN_IF_ERROR(engine::StampSkippedTo(*view, revision, batch));
-  // Like any compaction, it ends the history that a purge has saved.
-  namespace keep = engine::keep;
-  ASSIGN_OR_RETURN(std::optional<keep::Plan> plan, keep::ReadPlan(*view));
-  if (!plan || !plan->policy.holds()) return Status::Ok();
-  for (const keep::Sweep& sweep : plan->policy.Release({revision}, revision)) {
-    batch->Put(engine::Table::kKept, keep::SweepRowKey(sweep.id),
-               keep::EncodeRow(sweep));
-  }
-  batch->Put(engine::Table::kKept, {&keep::kPolicyRow, 1},
-             keep::EncodeRow(plan->policy));
-  return Status::Ok();
+  ASSIGN_OR_RETURN(const Revision newest, NewestRevision(*view));
+  ASSIGN_OR_RETURN(
+      const Revision compacted,
+      engine::ReadCompaction(*view, engine::meta::kScheduledCompact));
+  RETURN_IF_ERROR(engine::RecordSkip(
+      *view, std::max({newest, compacted, Revision(1)}), revision, batch));
+  return HoldHistory(*view, compacted, batch);
 }
 
 // The log does not lead to the new revision, so a raft snapshot must keep it
@@ -403,7 +445,7 @@ StatusOr<std::unique_ptr<Staging>> BeginRestore(Env* env,
 
 StatusOr<RestoredMember> StageSnapshot(Env* env, const RestoreOptions& options,
                                        const Staging& staging, Logger* logger) {
-  ASSIGN_OR_RETURN(const NewMember made, Describe(options));
+  ASSIGN_OR_RETURN(NewMember made, Describe(options));
   NodeOptions node;
   node.data_dir = staging.data_dir();
   node.wal_dir = staging.wal_dir();
@@ -419,6 +461,12 @@ StatusOr<RestoredMember> StageSnapshot(Env* env, const RestoreOptions& options,
   ASSIGN_OR_RETURN(restored.revision,
                    Rewrite(env, options, paths.database, made, log, logger,
                            &restored.cleared_alarms));
+  // etcdutl makes no jump from the same flags, and etcd compares no lineages.
+  // Only another cluster id makes such a member and this one refuse each other.
+  if (JumpsByDefault(options) && made.members.size() > 1) {
+    restored.cluster = made.cluster = RestoredClusterId(
+        made.members, options.cluster_salt + restored.revision.value());
+  }
   RETURN_IF_ERROR(env->SyncDir(paths.snap));
   RETURN_IF_ERROR(
       WriteLog(env, paths, made, log, options.wal_segment_bytes, logger));

@@ -159,17 +159,20 @@ class Stores(Case):
             expected = self.fill(etcd)
             etcd.must("auth", "enable")
             etcd.must("--user=root:secret", "snapshot", "save", f"{self.folder}/in.db")
-        self.succeeds("import", self.folder / "in.db")
+        self.succeeds("import", self.folder / "in.db", "--keep-revision")
         # Also from one log to another.
         self.succeeds("export", self.folder / "out.db")
         self.new_schema()
         result = self.succeeds("import", self.folder / "out.db", "--bump-revision=1000", "--mark-compacted")
         self.assertEqual(result["revision"], expected["revision"] + 1000)
-        self.assertIn(f"the jump to revision {result['revision']} is a compaction", self.stderr)
         instance = self.instance()
         self.assertIn(b"user name is empty", instance.ctl("get", "changed").stderr)
         found = json.loads(instance.must("--user=root:secret", "get", "changed", "--write-out=json"))
         self.assertEqual((found["header"]["revision"], found["count"]), (result["revision"], 1))
+
+    def test_a_snapshot_may_be_old_so_the_revision_moves_ahead(self):
+        self.assertEqual(self.succeeds("import", self.snapshot())["revision"], 2 * 10**9)
+        self.assertEqual(self.instance().must("get", "key"), "key\nvalue\n")
 
     def test_an_export_keeps_times_and_users(self):
         instance = self.instance()
@@ -360,10 +363,10 @@ class Kine(Case):
         self.assertEqual(harness.live_keys(self.instance().ask("kv/range", EVERYTHING)), {
             encoded("/tenant/pod"): (encoded(b"\0\xff"), 2, 3, 2, 600), encoded("/bootstrap/1"): ("", 4, 4, 1, 0)})
 
-    def test_moving_an_encrypted_value_gets_a_warning(self):
+    def test_moving_an_encrypted_value_is_refused(self):
         KineTable(self.sql).put("/registry/secrets/a", b"k8s:enc:aesgcm:v1:key:x")
-        self.succeeds(*self.arguments(), "--to-prefix=/tenant")
-        self.assertIn("cannot decrypt", self.stderr)
+        self.fails("cannot decrypt", *self.arguments(), "--to-prefix=/tenant")
+        self.succeeds(*self.arguments())
 
     def test_other_tables_are_refused(self):
         self.fails("has no table kine", *self.arguments())

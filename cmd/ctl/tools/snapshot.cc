@@ -8,7 +8,6 @@
 #include "base/logger.h"
 #include "base/posix/owner.h"
 #include "cmd/ctl/commands.h"
-#include "cmd/utl/common/dropped_history.h"
 #include "cmd/utl/snapshot/snapshot_restore.h"
 #include "cmd/utl/utl.h"
 
@@ -48,6 +47,7 @@ line::Outcome Restore(Context& context, server::RestoreOptions* options) {
     return line::Outcome::BadArguments(
         "snapshot restore requires exactly one argument");
   }
+  RETURN_IF_ERROR(utl::CheckRevisionFlags(*options));
   options->snapshot = context.arguments[0];
   ASSIGN_OR_RETURN(
       const server::RestoredMember made,
@@ -59,8 +59,6 @@ line::Outcome Restore(Context& context, server::RestoreOptions* options) {
                << made.revision.value() << "\n"
                << server::ClearedAlarmsNote(made.cleared_alarms)
                << RootOwnerNote(context.env, made.data_dir, options->wal_dir);
-  if (options->mark_compacted)
-    *context.err << utl::DroppedHistoryNote(made.revision);
   return {};
 }
 
@@ -71,7 +69,9 @@ void AddSnapshotRestore(Command* snapshot) {
   utl::AddRestoreFlags(options.get(), &restore->flags);
   restore->notes =
       "Restore every member of the new cluster from the same file, on its own "
-      "machine.\n\n"
+      "machine.\n"
+      "The revision moves a billion ahead, so that watchers and caches "
+      "resynchronize.\n\n"
       "Example\n"
       "  snapshot restore backup.db --name m1 --data-dir m1.etcd \\\n"
       "    --initial-cluster m1=http://h1:2380,m2=http://h2:2380 \\\n"

@@ -16,7 +16,6 @@
 #include "cmd/text/point_in_time.h"
 #include "cmd/utl/archive/archive_session.h"
 #include "cmd/utl/archive/commands.h"
-#include "cmd/utl/common/dropped_history.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/snapshot/snapshot_restore.h"
 #include "server/directory/identity.h"
@@ -26,7 +25,7 @@ namespace {
 
 struct ArchiveRestoreOptions {
   ArchiveOptions archive = {};
-  server::RestoreOptions member = RestoreArguments().restore;
+  server::RestoreOptions member = DefaultMember();
   // --to sets either to_revision or to_time. The older flags that set each of
   // them directly still work.
   int64_t to_revision = 0;
@@ -36,6 +35,8 @@ struct ArchiveRestoreOptions {
   std::string snapshot = {};
   int64_t new_revision = 0;
   bool keep_revision = false;
+  bool keep_purged = false;
+  bool disable_auth = false;
   bool dry_run = false;
 };
 
@@ -237,7 +238,7 @@ class ArchiveRestore {
     const bool joins =
         IsReservedForCluster(highest) &&
         std::ranges::count(session_.catalog().reservations, own) == 0;
-    return joins ? highest : archive::RevisionBeyond(highest);
+    return joins ? highest : server::RevisionBeyond(highest);
   }
 
   Status ChooseRevision() {
@@ -288,7 +289,9 @@ class ArchiveRestore {
 
   Status Restore() {
     const archive::Archive& archive = session_.archive();
-    const archive::ReplayOptions replay = session_.replay_options();
+    archive::ReplayOptions replay = session_.replay_options();
+    replay.keep_purged = options_.keep_purged;
+    replay.disable_auth = options_.disable_auth;
     ASSIGN_OR_RETURN(
         const archive::Restored restored,
         options_.snapshot.empty()
@@ -298,6 +301,7 @@ class ArchiveRestore {
                                   options_.snapshot, replay));
     origin_.position = restored.position;
     member_ = restored.member;
+    revision_ = restored.revision;
     session_.HideProgress();
     *context_.err << server::ClearedAlarmsNote(restored.cleared_alarms)
                   << RootOwnerNote(context_.env,
@@ -319,7 +323,8 @@ class ArchiveRestore {
         {"base_revision", base.revision.value()},
         {"segments", plan_.segments},
         {"entries_replayed", end.index - std::min(base.index, end.index)},
-        {"new_revision", std::max(origin_.new_revision, end.revision).value()}};
+        {"new_revision",
+         std::max({origin_.new_revision, end.revision, revision_}).value()}};
     if (plan_.target.time) {
       fields["to_time"] = archive::TimeText(*plan_.target.time);
     }
@@ -332,15 +337,18 @@ class ArchiveRestore {
     } else {
       fields["snapshot"] = options_.snapshot;
     }
-    if (has_peers_) fields["other_members"] = ExactArguments(origin_);
+    if (has_peers_) {
+      fields["other_members"] =
+          ExactArguments(origin_) +
+          (options_.keep_purged ? " --keep-purged" : "") +
+          (options_.disable_auth ? " --disable-auth" : "");
+    }
     if (options_.dry_run) {
       fields["dry_run"] = true;
     } else {
       const int64_t millis = (session_.WallNow() - began_) / 1'000'000;
       fields["seconds"] = static_cast<double>(millis) / 1000;
     }
-    if (origin_.new_revision > end.revision)
-      *context_.err << DroppedHistoryNote(origin_.new_revision);
     PrintFields(context_, fields);
   }
 
@@ -350,6 +358,7 @@ class ArchiveRestore {
   ArchiveSession& session_;
   const int64_t began_;
   server::RestoredMember member_;
+  Revision revision_;  // of the result; 0 in a dry run
   bool has_peers_ = false;
   bool is_relative_ = false;
   archive::RestorePlan plan_;
@@ -358,10 +367,9 @@ class ArchiveRestore {
 };
 
 constexpr char kArchiveRestoreNotes[] =
-    "Restores keys, kept history, leases and users; by default the latest.\n"
-    "The revision moves a billion beyond any in the archive, and earlier ones\n"
-    "are marked compacted, so that watchers and caches resynchronize. The\n"
-    "result appears whole or not at all. Example:\n\n"
+    "Restores keys, history, leases and users; by default the latest. The\n"
+    "revision moves a billion beyond any in the archive, so that watchers and\n"
+    "caches resynchronize. The result appears whole or not at all. Example:\n\n"
     "  stratautl archive restore s3://backups/prod --data-dir new.etcd \\\n"
     "    --to \"10 minutes ago\"\n\n"
     "Without --initial-cluster, the result is a cluster of one member. For\n"
@@ -401,11 +409,15 @@ void AddArchiveRestoreFlags(ArchiveRestoreOptions* options,
   flags->Add("dry-run", &options->dry_run,
              "Show what would be restored, and write nothing");
   flags->Add("keep-revision", &options->keep_revision,
-             "Keep the revision and the history; only safe if no client has "
-             "seen a later revision");
+             "Do not move the revision ahead; only safe if no client has seen "
+             "a later one");
   flags->Add("new-revision", &options->new_revision,
              "The revision to move to (default: at least a billion above any "
              "in the archive)");
+  flags->Add("keep-purged", &options->keep_purged,
+             "Bring back what was purged after the restored point");
+  flags->Add("disable-auth", &options->disable_auth,
+             "Accept a point from before authentication was turned on");
   flags->Add("snapshot", &options->snapshot,
              "Write this snapshot file, which etcd restores too, instead of a "
              "data directory");
