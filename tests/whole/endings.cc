@@ -159,11 +159,10 @@ void EndWithRestore(Run* run, const Truth& truth, Env* env,
   }
   CopySite copy(run, truth, env, directory);
   if (keeps_revision) return copy.CheckAll(std::nullopt);
-  // The restore has skipped far ahead in revisions, which compacts for etcd's
-  // calls. The model cannot follow the jump, so it expects only the history
-  // that a compaction would leave.
+  // The restore has skipped far ahead in revisions, which compacts only for
+  // etcd's calls. The model takes the jump for one empty revision.
   copy.truth().Add({.revision = truth.revision() + 1}, run->Now());
-  copy.truth().Compact(truth.revision() + 1);
+  copy.truth().CompactForEtcd(truth.revision() + 1);
   CheckPresent(copy.scene(), {});
   copy.CheckAll(truth.revision());
 }
