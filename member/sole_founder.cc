@@ -92,9 +92,17 @@ bool FoundsAlone(const ServerOptions& options,
                              });
 }
 
-// Until the log of the start is applied, the member list may be incomplete.
-bool HasNeverHadPeers(server::Node* node, LogIndex opened) {
-  if (node->store()->applied() < opened ||
+// While a member replays its log, or applies the entries that found a cluster
+// of several, its list may name only itself. The list is complete once the
+// member has led, and has applied the log that it had then. `led_at` remembers
+// the end of that log, and is 0 before.
+bool HasNeverHadPeers(server::Node* node, std::atomic<LogIndex>* led_at) {
+  if (led_at->load() == LogIndex()) {
+    const server::ReplicatorStatus status = node->replication();
+    if (status.leader != node->member_id()) return false;
+    *led_at = status.last_index;
+  }
+  if (node->store()->applied() < led_at->load() ||
       node->history().lineage.origin != server::Origin::kFounded) {
     return false;
   }
@@ -155,12 +163,12 @@ std::function<void(const rpc::HttpRequest&)> WatchForOldPeers(
   const bool is_new = node->store()->revision() == Revision(1) &&
                       HasDefaultToken(options->node);
   return [options, node, clock, on_fatal = std::move(on_fatal),
-          opened = node->replication().last_index,
+          led_at = std::make_shared<std::atomic<LogIndex>>(),
           probation_end = is_new ? clock->Now() + kFounderProbation : Time(),
           failed = std::make_shared<std::atomic<bool>>()](
              const rpc::HttpRequest& call) {
     if (!CallsFounder(call, node->member_id(), clock->Now() < probation_end) ||
-        !HasNeverHadPeers(node, opened) || failed->exchange(true)) {
+        !HasNeverHadPeers(node, led_at.get()) || failed->exchange(true)) {
       return;
     }
     // Without the file, each restart would serve until the next call.
