@@ -273,9 +273,10 @@ class KubernetesTest(KubernetesCase):
                                  "other.io/routes/shop/r": new("Route")}
         target = self.write(objects)
         self.write(gone(objects))
-        for words, count in (("--namespace=shop --namespace=other cm/web", 2), ("--kubernetes cm", 2), ("cm/web", 0),
+        for words, count in (("--namespace=shop --namespace=other cm/web", 2), ("--kubernetes cm", 2),
                              ("--kubernetes clusterrole/a:b", 1), ("--namespace=shop route.other.io/r", 1)):
             self.assertEqual(len(self.undo_json(*words.split(), "--to", target, "--dry-run")["changes"]), count, words)
+        self.fails("no key matches cm/web", "cm/web", "--to", target)
         self.fails("no object matches cm/wbe", "--namespace=shop", "cm/web", "cm/wbe", "--to", target, status=5)
         self.fails("is not KIND/NAME", "--namespace=shop", "cm", "cm/web", "--to", target, status=128)
         self.fails("KIND.GROUP", "--namespace=shop", "route/r", "--to", target)
