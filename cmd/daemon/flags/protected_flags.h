@@ -10,7 +10,7 @@
 #include "cmd/daemon/flags/sources.h"
 #include "cmd/line/flags.h"
 
-// etcd passes over a setting that is misspelled, or that another source
+// etcd ignores a setting that is misspelled, or that another source
 // overrides. stratad does so too, but not if the setting is protected: if it
 // concerns TLS, logins, web pages, the audit log, or where the data is copied
 // to. No error quotes a value, which may be a password.
