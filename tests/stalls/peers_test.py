@@ -18,6 +18,7 @@ import private_network
 if __name__ == "__main__":
     private_network.enter()
 
+import server
 import stalls
 from gateway import encoded
 
@@ -64,6 +65,18 @@ class StalledOthers(stalls.Case):
 
 
 class PausesAndRestarts(stalls.Case):
+    def test_a_deleted_key_ends_a_lock_and_a_leadership(self):
+        with server.Server(stalls.STRATAD) as member:
+            for words in ["lock", "name"], ["lock", "name", "--", "sh", "-c", "echo held; cat"], ["elect", "name", "me"]:
+                command = [stalls.STRATACTL, "--endpoints", member.endpoint, *words]
+                with self.subTest(words), subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                                           text=True) as holder:
+                    holder.stdout.readline()
+                    member.must("compaction", str(member.put("other", "")["header"]["revision"]))
+                    self.assertIsNone(holder.poll())
+                    member.must("del", "--prefix", "name/")
+                    self.assertGreater(holder.wait(timeout=stalls.PATIENCE_S), 0)
+
     def test_a_lost_lock_ends_the_program_and_its_children(self):
         member = self.single()
         fifo = self.root / "fifo"

@@ -20,7 +20,7 @@ line::Outcome Campaign(Context& context) {
   ASSIGN_OR_RETURN(const auto elected, session.WaitForTurn());
   RETURN_IF_ERROR(context.output->Get(elected));
   context.out->flush();
-  if (session.Next().what == What::kInterrupt) return {};
+  if (session.Hold(elected.header().revision()) == What::kInterrupt) return {};
   return NotFoundError("elect: session expired");
 }
 

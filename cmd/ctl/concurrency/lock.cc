@@ -28,15 +28,16 @@ line::Outcome RunUnderLock(const Context& context, Session* session,
     return outcome;
   });
   for (;;) {
-    const SessionEvent::What what = session->Next().what;
+    const SessionEvent::What what = session->Hold(revision);
     if (what == SessionEvent::What::kProgramEnded) return ran.get();
     if (what == SessionEvent::What::kLeaseLost) break;
   }
   lost.request_stop();
-  *context.err << "Error: the lock is lost, because its lease has ended or "
-                  "could not be renewed. The program was sent SIGTERM, since "
-                  "another one may get the lock."
-               << std::endl;
+  *context.err
+      << "Error: the lock is lost, because its key was deleted or its lease "
+         "could not be renewed. The program was sent SIGTERM, since "
+         "another one may get the lock."
+      << std::endl;
   ran.wait();
   return line::Outcome::Silently(static_cast<int>(line::Exit::kError));
 }
@@ -55,7 +56,8 @@ line::Outcome Lock(Context& context, int64_t ttl_seconds) {
     return RunUnderLock(context, &session, program, held.header().revision());
   RETURN_IF_ERROR(context.output->Get(held));
   context.out->flush();
-  if (session.Next().what == SessionEvent::What::kInterrupt) return {};
+  if (session.Hold(held.header().revision()) == SessionEvent::What::kInterrupt)
+    return {};
   return NotFoundError("session expired");
 }
 
@@ -72,9 +74,9 @@ void AddLock(Command* root) {
       "Exits with the program's exit status. The program gets the lock's key "
       "in\n"
       "ETCD_LOCK_KEY, and a revision at which it was held in ETCD_LOCK_REV.\n"
-      "If the cluster cannot be reached for the TTL, the lock is lost. The\n"
-      "command then sends SIGTERM to the program and its children, waits for\n"
-      "the program, and exits with 1.\n\n"
+      "The lock is lost if its key is deleted, or the cluster cannot be\n"
+      "reached for the TTL. The command then sends SIGTERM to the program and\n"
+      "its children, waits for the program, and exits with 1.\n\n"
       "Example\n"
       "  lock backups -- rsync -a /srv backup:";
   lock->run = [ttl_seconds](Context& context) {

@@ -16,12 +16,11 @@ using What = SessionEvent::What;
 constexpr char kRangeMethod[] = "/etcdserverpb.KV/Range";
 constexpr Duration kRetryPause = std::chrono::milliseconds(100);
 
-// The error of a wait that `event` ends; OK if it ends none.
-Status WaitError(const SessionEvent& event) {
-  if (event.what == What::kWatch) return Status::Ok();
-  return event.what == What::kInterrupt
-             ? Status(Code::kCanceled, "context canceled")
-             : NotFoundError("session expired");
+// The error of a wait that such an event ends; OK if it ends none.
+Status WaitError(What event) {
+  if (event == What::kWatch) return Status::Ok();
+  return event == What::kInterrupt ? Status(Code::kCanceled, "context canceled")
+                                   : NotFoundError("session expired");
 }
 
 }  // namespace
@@ -83,7 +82,7 @@ StatusOr<RangeResponse> Session::Read(const RangeRequest& request) {
     if (bytes.ok()) return ParseResponse<RangeResponse>(kRangeMethod, *bytes);
     if (!started || !client::IsOutage(bytes.status())) return bytes.status();
     while (const auto next = events_.PopWithin(kRetryPause)) {
-      RETURN_IF_ERROR(WaitError(*next));
+      RETURN_IF_ERROR(WaitError(next->what));
     }
   }
 }
@@ -92,8 +91,10 @@ StatusOr<RangeResponse> Session::WaitForTurn() {
   while (true) {
     ASSIGN_OR_RETURN(const auto before, Read(queue_.Predecessor(created_)));
     if (before.kvs().empty()) break;
-    RETURN_IF_ERROR(
-        WaitUntilDeleted(before.kvs(0).key(), before.header().revision()));
+    ASSIGN_OR_RETURN(
+        const What event,
+        WatchForDelete(before.kvs(0).key(), before.header().revision()));
+    RETURN_IF_ERROR(WaitError(event));
   }
   const RangeRequest request = {.range = {key_, {}}};
   ASSIGN_OR_RETURN(auto own, Read(request));
@@ -101,22 +102,38 @@ StatusOr<RangeResponse> Session::WaitForTurn() {
   return own;
 }
 
-Status Session::WaitUntilDeleted(const std::string& key, int64_t revision) {
+What Session::Hold(int64_t revision) {
+  while (true) {
+    const StatusOr<What> event = WatchForDelete(key_, revision);
+    if (!event.ok()) return What::kLeaseLost;
+    if (*event != What::kWatch) return *event;
+    // A compaction also ends a watch.
+    const StatusOr<RangeResponse> own = Read({.range = {key_, {}}});
+    if (own.status().code() == Code::kCanceled) return What::kInterrupt;
+    if (!own.ok() || own->kvs().empty() ||
+        Revision(own->kvs(0).create_revision()) != created_) {
+      return What::kLeaseLost;
+    }
+    revision = own->header().revision();
+  }
+}
+
+StatusOr<What> Session::WatchForDelete(const std::string& key,
+                                       int64_t revision) {
   etcdserverpb::WatchCreateRequest request;
   request.set_key(key);
   request.set_start_revision(revision);
   RETURN_IF_ERROR(Watch(request));
   while (true) {
     const SessionEvent next = Next();
-    RETURN_IF_ERROR(WaitError(next));
-    bool deleted = next.watched.canceled();  // so the queue is read again
+    bool deleted = next.watched.canceled();  // so the key is read again
     for (const mvccpb::Event& event : next.watched.events()) {
       deleted = deleted || event.type() == mvccpb::Event::DELETE;
     }
-    if (deleted) break;
+    if (next.what == What::kWatch && !deleted) continue;
+    EndWatch();
+    return next.what;
   }
-  EndWatch();
-  return Status::Ok();
 }
 
 Status Session::Watch(const etcdserverpb::WatchCreateRequest& request) {

@@ -48,6 +48,9 @@ class Session {
   // Waits until this session is first in the queue. Canceled if interrupted,
   // NotFound if the lease is lost. The response contains its key.
   StatusOr<etcdserverpb::RangeResponse> WaitForTurn();
+  // Waits for an interrupt, the program's end, or the loss of the key, which
+  // existed at `revision`. A key is also lost if somebody deletes it.
+  SessionEvent::What Hold(int64_t revision);
 
   // Once the cluster has responded to this session, retries through an outage
   // until it is interrupted or the lease is lost, with WaitForTurn's errors.
@@ -68,7 +71,10 @@ class Session {
 
  private:
   StatusOr<int64_t> Grant(int64_t ttl_seconds);
-  Status WaitUntilDeleted(const std::string& key, int64_t revision);
+  // Returns kWatch if the key was deleted or the watch has ended, and otherwise
+  // the event that came first.
+  StatusOr<SessionEvent::What> WatchForDelete(const std::string& key,
+                                              int64_t revision);
 
   Context* const context_;
   const LockQueue queue_;
