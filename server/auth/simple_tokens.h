@@ -34,9 +34,8 @@ class SimpleTokens final : public Tokens {
   // of its time. Call before any other method.
   void DateLogins();
   // For a log that others can read. While on, NewSecret returns only a hash,
-  // and the means for this object to restore the token in Issue. Earlier
-  // releases know no token for such a login. REQUIRES: DateLogins has been
-  // called
+  // and the means for this object to restore the token in Issue. etcd
+  // knows no token for such a login.
   void HashLogins(bool on) { hashes_ = on; }
 
   std::optional<Caller> Find(std::string_view token,

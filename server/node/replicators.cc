@@ -30,6 +30,7 @@ namespace {
 // Extra time that every lease gets when its clock restarts, because its client
 // could not renew it during the outage. Equals etcd's default election timeout.
 constexpr Duration kLeaseExtension = std::chrono::seconds(1);
+constexpr Duration kLoginCheckInterval = std::chrono::milliseconds(500);
 // To read this much of the log takes about as long as a checkpoint does.
 constexpr uint64_t kCheckpointBytes = 256 << 10;
 // A smaller log is not worth the sync and the commit that removing it takes.
@@ -95,6 +96,7 @@ StatusOr<bool> Replicators::AwaitStart() {
 Status Replicators::Start(DataDir* dir) {
   if (member_->world.source != nullptr) return StartStandby(*dir);
   if (member_->world.replication != nullptr) return StartShared(dir);
+  HashLogins(member_->world.observer != nullptr);
   if (NeedsMarks(*member_)) {
     member_->history.Enable();
   } else if (dir->alone && HasHadArchive(*member_)) {
@@ -103,6 +105,21 @@ Status Replicators::Start(DataDir* dir) {
   RETURN_IF_ERROR(parts_.machine->applied()->LoadHistory(*dir));
   parts_.workers->guard()->Start(*dir);
   return dir->alone ? StartAlone(dir) : StartMember(dir);
+}
+
+void Replicators::HashLogins(bool on) const {
+  auto* const tokens = dynamic_cast<SimpleTokens*>(parts_.auth->tokens());
+  if (tokens != nullptr) tokens->HashLogins(on);
+}
+
+// Whoever reads an archive must find no valid token in it. But etcd accepts a
+// token only if the log has it.
+void Replicators::HashLoginsWithoutEtcd() {
+  if (parts_.auth->store().enabled()) {
+    hashed_logins_.Check([this](const Status& all) { HashLogins(all.ok()); });
+  }
+  member_->timers.After(kLoginCheckInterval,
+                        [this] { HashLoginsWithoutEtcd(); });
 }
 
 void Replicators::Use(Replicator* replicator) {
@@ -266,11 +283,7 @@ Status Replicators::StartShared(DataDir* dir) {
                [member = member_](bool on) {
                  member->reign = on ? kSharedTerm.value() : 0;
                },
-           .set_hashed_logins =
-               [tokens = dynamic_cast<SimpleTokens*>(parts_.auth->tokens())](
-                   bool on) {
-                 if (tokens != nullptr) tokens->HashLogins(on);
-               },
+           .set_hashed_logins = [this](bool on) { HashLogins(on); },
            .wake_watchers =
                [machine = parts_.machine] { machine->WakeWatchers(); }}));
   Use(shared_.get());
@@ -328,6 +341,9 @@ void Replicators::MakeRaft(raft::ReplicaOptions options,
                         .heartbeats = world.heartbeats,
                         .guard = parts_.workers->guard()},
       &member_->counters, member_->space.get(), std::move(wal), parts_.machine);
+  if (world.observer != nullptr) {
+    world.loop->Post([this] { HashLoginsWithoutEtcd(); });
+  }
 }
 
 void Replicators::Grow(std::function<void(const Status&)> done) {
@@ -379,6 +395,7 @@ void Replicators::Stop() {
     HandOver();
     RunAndWait(member_->world.loop, [this] {
       member_->timers.Stop();
+      hashed_logins_.Stop();
       parts_.publisher->Release();
     });
     parts_.workers->StopChecker();

@@ -9,6 +9,7 @@
 #include "server/auth/auth.h"
 #include "server/directory/data_dir.h"
 #include "server/members/cluster_version.h"
+#include "server/members/feature_support.h"
 #include "server/members/member_context.h"
 #include "server/members/peers.h"
 #include "server/members/publisher.h"
@@ -94,6 +95,8 @@ class Replicators {
   Status StartShared(DataDir* dir);
   Status StartStandby(const DataDir& dir);
   void MakeRaft(raft::ReplicaOptions options, std::unique_ptr<Wal> wal);
+  void HashLogins(bool on) const;
+  void HashLoginsWithoutEtcd();  // on the loop
   void Use(Replicator* replicator);
   Status GrowNow();  // on the loop
   void HandOver();
@@ -105,6 +108,8 @@ class Replicators {
   Wal* wal_ = nullptr;           // the log that local_ began with
   bool checkpoint_prepared_ = false;
   bool checkpoint_overdue_ = false;  // the open had to read a long log
+  // The releases that keep history also know hashed logins.
+  FeatureSupport hashed_logins_{member_, Feature::kKeptHistory};
   // After a switch to raft both are set, and local_ forwards to raft_.
   std::unique_ptr<LocalReplicator> local_;
   std::unique_ptr<RaftReplicator> raft_;

@@ -1,8 +1,8 @@
-"""A cluster at level 3.4 logs passwords in clear text for etcd, but archives only their hashes."""
+"""An archive has only the hashes of tokens, and of the passwords that a cluster at level 3.4 logs for etcd."""
 import ctypes
 import unittest
 
-from support import STRATAD, STRATAUTL, Case, server
+from support import STRATACTL, STRATAD, STRATAUTL, Case, server
 
 import cluster
 
@@ -52,6 +52,28 @@ class ArchivedPasswordsTest(Case):
         for name in "added-ours", "added-etcd", "changed-ours", "changed-etcd":
             login = {"name": name, "password": "hunter2-" + name.split("-")[0]}
             self.assertIn("token", restored.ask("auth/authenticate", login))
+
+    def test_tokens_work_at_all_members_and_are_not_archived(self):
+        for size in 1, 2:
+            archive = self.root / f"archive-{size}"
+            archive.mkdir()
+            some = cluster.Cluster([STRATAD] * size)
+            for member in some.members:
+                member.flags += [f"--archive-url=file://{archive}", "--archive-interval=20ms"]
+            with self.subTest(size=size), some:
+                first = some.members[0]
+                for command in "user add root:root", "role add root", "user grant-role root root", "auth enable":
+                    first.must(*command.split())
+                token = first.ask("auth/authenticate", {"name": "root", "password": "root"})["token"]
+                for member in some.members:
+                    self.expect(0, "OK", STRATACTL, "--endpoints", member.endpoint, f"--auth-jwt-token={token}",
+                                "put", "last", "mark")
+
+                def archived(folder=archive):
+                    return b"".join(content(path) for path in folder.rglob("*.seg"))
+
+                first.wait("the archive", lambda: b"mark" in archived(), 60)
+                self.assertNotIn(token.split(".")[0].encode(), archived())
 
 
 if __name__ == "__main__":
