@@ -1,4 +1,4 @@
-"""strata-adopt moves the directory that etcd uses, or stops: adopt_test.py STRATA_ADOPT
+"""strata-adopt moves the directory that etcd uses, or stops: adopt_test.py STRATA_ADOPT STRATAD
 
 Runs in a mount namespace with empty system directories. What systemd makes of a file is asked of its own library.
 """
@@ -18,6 +18,7 @@ import saving
 
 INSIDE = "STRATA_TEST_IN_NAMESPACE"
 ADOPT = os.path.abspath(sys.argv[1])
+STRATAD = os.path.abspath(sys.argv[2])
 EMPTIED = ["/etc/default", "/etc/systemd/system", "/var/lib", "/run", "/lib/systemd/system"]
 DEFAULTS, UNIT = "/etc/default/etcd", "/lib/systemd/system/etcd.service"
 DROP_IN = "/etc/systemd/system/etcd.service.d/override.conf"
@@ -73,6 +74,7 @@ STOPS = [
     ({DEFAULTS: "ETCD_KEY_FILE = /var/lib/etcd/key\n"}, "a purge of etcd-server deletes /var/lib/etcd/key"),
     ({DEFAULTS: "ETCD_AUTH_TOKEN=jwt,priv-key=/var/lib/etcd/jwt,ttl=1m\n"}, "deletes /var/lib/etcd/jwt:"),
     ({DEFAULTS: "ETCD_DISCOVERY=http://127.0.0.1:9/x\n"}, "no v2 discovery"),
+    ({DEFAULTS: "ETCD_CLIENT_CERT_AUTH=true\n"}, "Strata would not start"),
     ({DEFAULTS: "ETCD_LOG_OUTPUTS=stderr,/var/log/etcd.log\n"}, "cannot write the log file"),
     ({**CONFIGURED, "/etc/default/e.yml": f"data-dir: {ONE}\nlog-outputs: [/x.log]\n"}, "cannot write the log file"),
     ({DROP_IN: "[Service]\nExecStart=\nExecStart=/bin/sh -c etcd\n"}, 'runs "/bin/sh"'),
@@ -250,7 +252,8 @@ def main():
         for name, line in {"passwd": "{}:x:0:0::/:/bin/false\n", "group": "{}:x:0:\n"}.items():
             write(f"{folder}/{name}", "".join(line.format(user) for user in ("root", "etcd", "strata")))
             subprocess.run(["mount", "--bind", f"{folder}/{name}", f"/etc/{name}"], check=True)
-        unittest.main(argv=sys.argv[:1] + sys.argv[2:])
+        os.environ["PATH"] = os.path.dirname(STRATAD) + os.pathsep + os.environ["PATH"]
+        unittest.main(argv=sys.argv[:1] + sys.argv[3:])
 
 
 if __name__ == "__main__":
