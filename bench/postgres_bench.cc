@@ -7,10 +7,10 @@
 #include <postgresql/libpq-fe.h>  // Debian
 #endif
 
-#include <CLI/CLI.hpp>
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -22,6 +22,8 @@
 #include "base/status.h"
 #include "bench/measure/histogram.h"
 #include "bench/print_json.h"
+#include "cmd/line/parse.h"
+#include "cmd/line/process.h"
 #include "strata/db.h"
 #include "strata/postgres.h"
 
@@ -180,20 +182,31 @@ StatusOr<Json> Measure(const Options& options) {
 }
 
 int Main(int argc, char** argv) {
-  CLI::App app("Puts through the PostgreSQL plug-in, or inserts directly.");
+  line::Command root(
+      "postgres_bench [flags]",
+      "Puts through the PostgreSQL plug-in, or inserts directly.");
   Options options;
-  app.add_option("--op", options.op)
-      ->check(CLI::IsMember({"put", "append", "insert", "watch"}));
-  app.add_option("--connection", options.connection, "for libpq")->required();
-  app.add_option("--name", options.name, "of a new log or table");
-  app.add_option("--dir", options.directory, "of a new store")->required();
-  app.add_option("--writers", options.writers)->check(CLI::Range(1, 1000));
-  app.add_option("--value-bytes", options.value_bytes)
-      ->check(CLI::Range(8, 1 << 20));
-  app.add_option("--warm-up-ms", options.warm_up_ms);
-  app.add_option("--duration-ms", options.duration_ms)
-      ->check(CLI::PositiveNumber);
-  CLI11_PARSE(app, argc, argv);
+  line::Flags& flags = root.flags;
+  flags.AddChoice("op", &options.op, {"put", "append", "insert", "watch"},
+                  "What is timed");
+  flags.Add("connection", &options.connection, "For libpq")->required = true;
+  flags.Add("name", &options.name, "Of a new log or table");
+  flags.Add("dir", &options.directory, "Of a new store")->required = true;
+  flags.Add("writers", &options.writers, "From 1 to 1000");
+  flags.Add("value-bytes", &options.value_bytes, "From 8 to 1048576");
+  flags.Add("warm-up-ms", &options.warm_up_ms, "How long to run unmeasured");
+  flags.Add("duration-ms", &options.duration_ms, "How long to measure");
+  const line::ParsedLine parsed =
+      line::Parse(&root, line::TakeArguments(argc, argv));
+  if (const auto handled = line::HandleUsage(parsed, &std::cout)) {
+    return line::Report(*handled, &std::cout, &std::cerr);
+  }
+  if (options.writers < 1 || options.writers > 1000 ||
+      options.value_bytes < 8 || options.value_bytes > 1 << 20 ||
+      options.duration_ms < 1) {
+    return PrintJson(
+        InvalidArgumentError("a number is out of range; see --help"));
+  }
   return PrintJson(Measure(options));
 }
 

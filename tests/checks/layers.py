@@ -113,7 +113,6 @@ LIBRARIES = {
     "leveldb/": ["engine"],
     "libpq-fe.h": ["plugins"],
     "postgresql/": ["plugins"],
-    "CLI/": [],
     "nlohmann/": ["snapshot", "server", "rpc", "archive", "member/console", "client/discovery",
                   "cmd/proxy", "cmd", "readable"],
     "gtest/": [],
