@@ -6,29 +6,14 @@
 
 #include "archive/format/catalog.h"
 #include "archive/format/holes.h"
+#include "archive/format/passwords.h"
 #include "archive/format/prefetcher.h"
-#include "base/wire.h"
 
 namespace strata::archive {
 namespace {
 
 // Overlaps are compared this many entries back.
 constexpr size_t kSeenEntries = 1 << 18;
-
-// Whether the entry adds a user or changes a password. Releases up to 1.4.0
-// archived the password where later ones archive its hash, so two members may
-// have written such an entry differently.
-bool SetsPassword(const raft::Entry& entry) {
-  constexpr uint32_t kUserAdd = 1100;
-  constexpr uint32_t kUserChangePassword = 1103;
-  wire::Reader reader(entry.data);
-  for (wire::Field field; reader.Next(&field);) {
-    if (field.number == kUserAdd || field.number == kUserChangePassword) {
-      return entry.type == raft::EntryType::kNormal;
-    }
-  }
-  return false;
-}
 
 // An entry without checksums, which then has 0, is not compared.
 bool Agrees(const EntryChecksums& seen, uint32_t checksum) {
@@ -188,7 +173,8 @@ void Cursor::KeepNew(const SegmentName& name, Segment* segment) {
   });
   if (segment->entries.empty()) return;
   for (const ArchivedEntry& archived : segment->entries) {
-    seen_.push_back({SetsPassword(archived.entry)
+    // Releases up to 1.4.0 archived a password where later ones have its hash.
+    seen_.push_back({MayHavePassword(archived.entry.type, archived.entry.data)
                          ? EntryChecksums()
                          : EntryChecksums(archived.entry),
                      archived.revision, archived.time});

@@ -5,11 +5,11 @@
 #include <string_view>
 #include <variant>
 
+#include "archive/format/passwords.h"
 #include "archive/format/segment.h"
 #include "archive/writer/log_range.h"
 #include "base/base64.h"
 #include "base/bytes.h"
-#include "base/wire.h"
 #include "server/auth/password.h"
 #include "server/lineage/history.h"
 #include "server/state/command.h"
@@ -37,23 +37,6 @@ bool IsUnique(const LocalEntry& entry) {
       std::get_if<etcdserverpb::InternalRaftRequest>(&*command);
   return request != nullptr &&
          (request->header().id() != 0 || request->v2().id() != 0);
-}
-
-// The fields of InternalRaftRequest whose messages have a password.
-constexpr uint32_t kAuthenticateField = 1012;
-constexpr uint32_t kUserAddField = 1100;
-constexpr uint32_t kChangePasswordField = 1103;
-
-bool MayHavePassword(const LocalEntry& entry) {
-  if (entry.type != raft::EntryType::kNormal) return false;
-  wire::Reader reader(entry.data);
-  for (wire::Field field; reader.Next(&field);) {
-    if (field.number == kAuthenticateField || field.number == kUserAddField ||
-        field.number == kChangePasswordField) {
-      return true;
-    }
-  }
-  return false;
 }
 
 // Returns whether `request` had a password. etcd 3.4 logs no hash beside it.
@@ -84,7 +67,7 @@ bool ReplacePassword(const LocalEntry& entry, uint64_t request_id,
 // them. A replay needs only their hashes. The result may refer to `buffer`.
 LocalEntry WithoutClearPassword(LocalEntry entry, std::string* buffer) {
   etcdserverpb::InternalRaftRequest request;
-  if (!MayHavePassword(entry) ||
+  if (!MayHavePassword(entry.type, entry.data) ||
       !request.ParseFromString(std::string(entry.data))) {
     return entry;
   }

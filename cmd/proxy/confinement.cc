@@ -9,30 +9,10 @@
 
 #include "cmd/proxy/cluster/call_settings.h"
 #include "proto/rpc.pb.h"
+#include "rpc/api/method_table.h"
 
 namespace strata::proxy {
 namespace {
-
-// The starts of the paths that need no check. A method that is added to the API
-// is refused until it is listed here.
-constexpr std::string_view kConfinedPaths[] = {
-    "/etcdserverpb.KV/Range",
-    "/etcdserverpb.KV/Put",
-    "/etcdserverpb.KV/DeleteRange",
-    "/etcdserverpb.KV/Txn",
-    "/etcdserverpb.Watch/",
-    "/etcdserverpb.Lease/LeaseGrant",
-    "/etcdserverpb.Lease/LeaseKeepAlive",
-    "/etcdserverpb.Lease/LeaseTimeToLive",
-    "/etcdserverpb.Cluster/MemberList",
-    "/etcdserverpb.Maintenance/Status",
-    "/etcdserverpb.Auth/Authenticate",
-    "/etcdserverpb.Auth/AuthStatus",
-    "/v3lockpb.Lock/",
-    "/v3electionpb.Election/",
-    "/grpc.health.v1.Health/",
-    "/strata.History/",
-    "/strata.KV/"};
 
 Status Outside(const std::string& what) {
   return {Code::kPermissionDenied,
@@ -117,8 +97,8 @@ CheckAttempt CheckOf(std::string_view path) {
   if (path == "/etcdserverpb.KV/Compact") return CheckCompact;
   if (path == "/etcdserverpb.Lease/LeaseRevoke") return CheckRevoke;
   if (path == "/etcdserverpb.Maintenance/Alarm") return CheckAlarm;
-  const auto matches = [path](auto start) { return path.starts_with(start); };
-  return std::ranges::any_of(kConfinedPaths, matches) ? nullptr : RefuseAttempt;
+  return rpc::DescribeMethod(path).Has(rpc::kConfined) ? nullptr
+                                                       : RefuseAttempt;
 }
 
 // A unary call that is forwarded only if it passes its check.

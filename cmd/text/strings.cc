@@ -11,9 +11,7 @@
 #include "base/bytes.h"
 
 namespace strata::text {
-namespace {
 
-// Levenshtein's distance.
 size_t Edits(std::string_view a, std::string_view b) {
   std::vector<size_t> row(b.size() + 1);
   std::iota(row.begin(), row.end(), size_t{0});
@@ -27,8 +25,6 @@ size_t Edits(std::string_view a, std::string_view b) {
   }
   return row.back();
 }
-
-}  // namespace
 
 std::vector<std::string> ParseList(std::string_view text) {
   std::vector<std::string> parts;

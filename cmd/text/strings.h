@@ -35,6 +35,8 @@ std::string Upper(std::string text);  // ASCII only
 // `word` as one argument in a shell, with only printable characters.
 std::string ShellWord(std::string_view word);
 
+// Levenshtein's distance.
+size_t Edits(std::string_view a, std::string_view b);
 // The one of `names` with the fewest edits from `name`; empty if none is near.
 std::string Nearest(std::string_view name,
                     const std::vector<std::string>& names);

@@ -250,6 +250,7 @@ StatusOr<YamlFile> ParseYaml(std::string_view bytes) {
     return file.Error(file.root.line, "expected lines of the form key: value");
   }
   if (const int line = FirstIgnoredLine(file.text); line != 0) {
+    file.first_ignored_line = line;
     file.warning = "line " + std::to_string(line) +
                    " and all below it are ignored, because they are a second "
                    "YAML document; remove the \"---\" or correct the "

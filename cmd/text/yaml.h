@@ -41,6 +41,7 @@ struct YamlFile {
   YamlNode root;  // of the first document: a map, or null
   // Says that there are further documents, which are ignored; or empty.
   std::string warning;
+  int first_ignored_line = 0;  // from 1, if there is a warning
 
   // An error that quotes `line` (from 1) and hints at hard-to-see causes.
   Status Error(int line, const std::string& what) const;

@@ -14,9 +14,10 @@ using enum Permission;
 using enum Effect;
 
 constexpr uint32_t kNoTraits = 0;
-constexpr uint32_t kWritesKeys = kThroughLog | kOfKeys | kProxyCall | kOrdered;
+constexpr uint32_t kWritesKeys =
+    kThroughLog | kOfKeys | kProxyCall | kConfined | kOrdered;
 constexpr uint32_t kReadsKeys =
-    kRetry | kOnLearner | kOfKeys | kProxyCall | kKeepsCache;
+    kRetry | kOnLearner | kOfKeys | kProxyCall | kConfined | kKeepsCache;
 constexpr std::array<std::string_view, 2> kNoRoutes = {};
 
 // tests/proto/tables_test.cc fails for a method of proto/ that is missing here.
@@ -25,7 +26,7 @@ constexpr MethodInfo kMethodTable[] = {
     {"/etcdserverpb.KV/Range", kCheckedLater, kRead,
      kReadsKeys | kIsRange | kOrdered, {"/v3/kv/range"}},
     {"/etcdserverpb.KV/RangeStream", kCheckedLater, kRead,
-     kOfKeys | kIsRange | kProxyStream | kKeepsCache},
+     kOfKeys | kIsRange | kProxyStream | kConfined | kKeepsCache},
     {"/etcdserverpb.KV/Put", kCheckedLater, kWrite,
      kWritesKeys | kIsPut, {"/v3/kv/put"}},
     {"/etcdserverpb.KV/DeleteRange", kCheckedLater, kWrite,
@@ -36,19 +37,19 @@ constexpr MethodInfo kMethodTable[] = {
      kThroughLog | kVital | kOfKeys | kProxyStream | kKeepsCache,
      {"/v3/kv/compaction"}},
     {"/etcdserverpb.Watch/Watch", kCheckedLater, kRead,
-     kIsWatch | kProxyStream | kKeepsCache, {"/v3/watch"}},
+     kIsWatch | kProxyStream | kConfined | kKeepsCache, {"/v3/watch"}},
 
     {"/etcdserverpb.Lease/LeaseGrant", kUser, kWrite,
-     kThroughLog | kGrantsLease | kProxyCall | kKeepsCache,
+     kThroughLog | kGrantsLease | kProxyCall | kConfined | kKeepsCache,
      {"/v3/lease/grant"}},
     {"/etcdserverpb.Lease/LeaseRevoke", kUser, kWrite,
      kThroughLog | kVital | kNamesLease | kProxyCall,
      {"/v3/lease/revoke", "/v3/kv/lease/revoke"}},
     {"/etcdserverpb.Lease/LeaseKeepAlive", kCheckedLater, kRead,
-     kVital | kNamesLease | kProxyStream | kKeepsCache,
+     kVital | kNamesLease | kProxyStream | kConfined | kKeepsCache,
      {"/v3/lease/keepalive"}},
     {"/etcdserverpb.Lease/LeaseTimeToLive", kUser, kRead,
-     kRetry | kNamesLease | kProxyCall | kKeepsCache,
+     kRetry | kNamesLease | kProxyCall | kConfined | kKeepsCache,
      {"/v3/lease/timetolive", "/v3/kv/lease/timetolive"}},
     {"/etcdserverpb.Lease/LeaseLeases", kUser, kRead,
      kRetry | kNamesLease | kProxyCall | kKeepsCache,
@@ -63,7 +64,8 @@ constexpr MethodInfo kMethodTable[] = {
     // MemberList is exempt from limits, because an operator needs the list of
     // members to query their usage.
     {"/etcdserverpb.Cluster/MemberList", kMemberList, kRead,
-     kRetry | kExempt | kProxyCall | kKeepsCache, {"/v3/cluster/member/list"}},
+     kRetry | kExempt | kProxyCall | kConfined | kKeepsCache,
+     {"/v3/cluster/member/list"}},
     {"/etcdserverpb.Cluster/MemberPromote", kRoot, kAdmin,
      kProxyCall | kKeepsCache, {"/v3/cluster/member/promote"}},
 
@@ -71,8 +73,8 @@ constexpr MethodInfo kMethodTable[] = {
      kProposes | kVital | kIsAlarm | kProxyCall | kKeepsCache,
      {"/v3/maintenance/alarm"}},
     {"/etcdserverpb.Maintenance/Status", kUser, kRead,
-     kRetry | kOnLearner | kWhileJoining | kExempt | kProxyCall | kKeepsCache,
-     {"/v3/maintenance/status"}},
+     kRetry | kOnLearner | kWhileJoining | kExempt | kProxyCall | kConfined |
+     kKeepsCache, {"/v3/maintenance/status"}},
     {"/etcdserverpb.Maintenance/Defragment", kRoot, kAdmin,
      kLegacyErrors | kProxyStream | kKeepsCache,
      {"/v3/maintenance/defragment"}},
@@ -94,11 +96,13 @@ constexpr MethodInfo kMethodTable[] = {
     {"/etcdserverpb.Auth/AuthDisable", kCheckedLater, kAdmin,
      kProposes | kProxyCall, {"/v3/auth/disable"}},
     {"/etcdserverpb.Auth/AuthStatus", kAuthStatus, kRead,
-     kRetry | kProposes | kProxyCall | kKeepsCache, {"/v3/auth/status"}},
+     kRetry | kProposes | kProxyCall | kConfined | kKeepsCache,
+     {"/v3/auth/status"}},
     // Until a caller has logged in, its calls count against the limits of its
     // host. Authenticate is exempt, so that those limits cannot lock root out.
     {"/etcdserverpb.Auth/Authenticate", kAnyone, kAdmin,
-     kRetry | kExempt | kProxyCall | kKeepsCache, {"/v3/auth/authenticate"}},
+     kRetry | kExempt | kProxyCall | kConfined | kKeepsCache,
+     {"/v3/auth/authenticate"}},
     {"/etcdserverpb.Auth/UserAdd", kCheckedLater, kAdmin,
      kProposes | kProxyCall, {"/v3/auth/user/add"}},
     {"/etcdserverpb.Auth/UserGet", kCheckedLater, kRead,
@@ -127,24 +131,24 @@ constexpr MethodInfo kMethodTable[] = {
      kProposes | kProxyCall, {"/v3/auth/role/revoke"}},
 
     {"/v3lockpb.Lock/Lock", kCheckedLater, kWrite,
-     kProxyStream, {"/v3/lock/lock"}},
+     kProxyStream | kConfined, {"/v3/lock/lock"}},
     {"/v3lockpb.Lock/Unlock", kCheckedLater, kWrite,
-     kVital | kProxyCall, {"/v3/lock/unlock"}},
+     kVital | kProxyCall | kConfined, {"/v3/lock/unlock"}},
     {"/v3electionpb.Election/Campaign", kCheckedLater, kWrite,
-     kProxyStream, {"/v3/election/campaign"}},
+     kProxyStream | kConfined, {"/v3/election/campaign"}},
     {"/v3electionpb.Election/Proclaim", kCheckedLater, kWrite,
-     kProxyCall, {"/v3/election/proclaim"}},
+     kProxyCall | kConfined, {"/v3/election/proclaim"}},
     {"/v3electionpb.Election/Leader", kCheckedLater, kRead,
-     kRetry | kProxyCall, {"/v3/election/leader"}},
+     kRetry | kProxyCall | kConfined, {"/v3/election/leader"}},
     {"/v3electionpb.Election/Observe", kCheckedLater, kRead,
-     kProxyStream, {"/v3/election/observe"}},
+     kProxyStream | kConfined, {"/v3/election/observe"}},
     {"/v3electionpb.Election/Resign", kCheckedLater, kWrite,
-     kVital | kProxyCall, {"/v3/election/resign"}},
+     kVital | kProxyCall | kConfined, {"/v3/election/resign"}},
 
     {"/grpc.health.v1.Health/Check", kAnyone, kRead,
-     kRetry | kWhileJoining | kExempt | kProxyCall},
+     kRetry | kWhileJoining | kExempt | kProxyCall | kConfined},
     {"/grpc.health.v1.Health/Watch", kAnyone, kRead,
-     kWhileJoining | kExempt | kProxyStream | kKeepsCache},
+     kWhileJoining | kExempt | kProxyStream | kConfined | kKeepsCache},
 
     {"/strata.History/RevisionAt", kUser, kRead,
      kReadsKeys | kIgnoresRange, kNoRoutes, {"HistoryRequest", "TimeBounds"}},

@@ -90,6 +90,10 @@ enum Trait : uint32_t {
   kKeepsCache = 1 << 25,
   // --experimental-serializable-ordering tracks the revision of its responses.
   kOrdered = 1 << 26,
+  // It reaches nothing outside a --namespace. With a namespace, the proxy
+  // checks
+  // or refuses each call of another method.
+  kConfined = 1 << 27,
 };
 
 struct MethodInfo {

@@ -286,6 +286,7 @@ std::string LineOf(const Survey& survey, const std::string& path) {
       {kIsRecovery, "recovery"},
       {kProxyCall, "proxy-call"},
       {kProxyStream, "proxy-stream"},
+      {kConfined, "confined"},
       {kKeepsCache, "keeps-cache"},
       {kOrdered, "ordered"},
       {kNewRoute, "new-route"}};

@@ -4,7 +4,6 @@
 #include <array>
 #include <cerrno>
 #include <cstdio>
-#include <cstdlib>
 #include <memory>
 #include <sstream>
 #include <string_view>
@@ -96,16 +95,11 @@ Status ReadSection(const text::YamlFile& file, const text::YamlNode& section,
   return Status::Ok();
 }
 
-// Whether the lines that a YAML warning ("line 7 and all below it are ignored")
-// refers to have a protected key.
-bool IgnoresProtectedKey(const std::string& bytes, const std::string& warning) {
-  const int64_t first =
-      std::strtoll(warning.substr(warning.find(' ')).c_str(), nullptr, 10);
-  std::istringstream lines(bytes);
+bool IgnoresProtectedKey(const text::YamlFile& file) {
+  std::istringstream lines(file.text);
   std::string line;
-  for (int64_t number = 1; std::getline(lines, line); ++number) {
-    std::erase(line, '\0');  // of UTF-16
-    if (number < first) continue;
+  for (int number = 1; std::getline(lines, line); ++number) {
+    if (number < file.first_ignored_line) continue;
     if (LooksProtected(line.substr(0, line.find_first_of(":#")))) return true;
   }
   return false;
@@ -117,7 +111,7 @@ StatusOr<std::vector<ConfigValue>> ParseConfig(
     const std::string& bytes, std::vector<std::string>* warnings) {
   ASSIGN_OR_RETURN(const text::YamlFile file, text::ParseYaml(bytes));
   if (!file.warning.empty()) {
-    if (IgnoresProtectedKey(bytes, file.warning)) {
+    if (IgnoresProtectedKey(file)) {
       return InvalidArgumentError(file.warning);
     }
     warnings->push_back("in the configuration file, " + file.warning);

@@ -57,19 +57,6 @@ bool IsSameValue(const line::Flag& flag, const std::string& a,
           parsed_same(line::ParseDuration));
 }
 
-// Whether at most `edits` inserted, deleted or replaced letters turn `a` into
-// `b`.
-bool IsWithinEdits(std::string_view a, std::string_view b, size_t edits) {
-  while (!a.empty() && !b.empty() && a.front() == b.front()) {
-    a.remove_prefix(1);
-    b.remove_prefix(1);
-  }
-  if (a.empty() || b.empty()) return a.size() + b.size() <= edits;
-  return edits > 0 && (IsWithinEdits(a.substr(1), b, edits - 1) ||
-                       IsWithinEdits(a, b.substr(1), edits - 1) ||
-                       IsWithinEdits(a.substr(1), b.substr(1), edits - 1));
-}
-
 std::string WithDashes(std::string name) {
   std::ranges::replace(name, '_', '-');
   return Lower(name);
@@ -118,14 +105,14 @@ bool ProtectedFlags::Conflicts(const std::string& name,
 // Other programs set variables such as ETCD_PORT and ETCD_CERT, so only a close
 // match counts.
 std::string ProtectedFlags::Misspelled(const std::string& name) const {
-  const size_t edits = name.size() < 8 ? 1 : 2;
-  for (size_t tried = 0; tried <= edits; ++tried) {
-    for (const line::Flag& flag : flags_.all()) {
-      if (!IsWithinEdits(name, flag.name, tried)) continue;
-      return IsProtected(flag) && !flag.has_value ? flag.name : "";
-    }
-  }
-  return "";
+  const auto edits = [&](const line::Flag& flag) {
+    return text::Edits(name, flag.name);
+  };
+  const line::Flag& nearest =
+      *std::ranges::min_element(flags_.all(), {}, edits);
+  const bool is_close = edits(nearest) <= (name.size() < 8 ? 1U : 2U);
+  return is_close && IsProtected(nearest) && !nearest.has_value ? nearest.name
+                                                                : "";
 }
 
 Status ProtectedFlags::CheckArguments(const ProtectedFlags& ignored) const {
