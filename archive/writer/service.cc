@@ -131,15 +131,24 @@ Status Service::Probe(const std::function<void(const Connection&)>& read) {
 }
 
 Status Service::CheckHasNoData() {
-  bool has_data = false;
-  RETURN_IF_ERROR(Probe([&](const Connection& probe) {
-    const StatusOr<bool> found = probe.archive->HasData();
-    has_data = found.ok() && *found;
-  }));
-  if (!has_data) return Status::Ok();
+  StatusOr<bool> has_data = false;
+  RETURN_IF_ERROR(Probe(
+      [&](const Connection& probe) { has_data = probe.archive->HasData(); }));
+  const std::string url = segments_.store->UrlOf("");
+  if (!has_data.ok()) {
+    return FailedPreconditionError(
+        node_.data_dir +
+        " holds no store, and Strata cannot tell whether the archive has "
+        "data: " +
+        (has_data.status().code() == Code::kCanceled
+             ? url + " does not respond"
+             : has_data.status().message()) +
+        ". Check the path and the mount, and try again. To create an empty "
+        "store anyway, open it once without the archive");
+  }
+  if (!*has_data) return Status::Ok();
   return FailedPreconditionError(
-      node_.data_dir + " holds no store, but the archive " +
-      segments_.store->UrlOf("") +
+      node_.data_dir + " holds no store, but the archive " + url +
       " has data. Check the path and the mount, restore the archive into that "
       "directory, or give a new store an archive of its own");
 }

@@ -55,8 +55,8 @@ class Service {
   // missing or refuses it. One that is merely unreachable passes. Blocks for a
   // few seconds at most.
   Status CheckDestination();
-  // For a store that is about to be created: fails if the archive has data. An
-  // archive that cannot be read passes. Blocks likewise.
+  // For a store that is about to be created: fails if the archive has data, or
+  // cannot be read. Blocks likewise.
   Status CheckHasNoData();
   server::EntryObserver* observer() { return &backlog_; }
   // If the store has archived before, waits a few seconds at most to learn

@@ -1,7 +1,10 @@
 #include "db/embed/local_db.h"
 
+#include <cstdint>
+#include <memory>
 #include <utility>
 
+#include "base/host/fault_domain.h"
 #include "base/posix/memory_env.h"
 #include "base/posix/stderr_logger.h"
 #include "base/random.h"
@@ -9,8 +12,31 @@
 #include "server/directory/data_dir.h"
 #include "server/layout.h"
 #include "server/replication/lost_log.h"
+#include "strata/replication.h"
 
 namespace strata::embed {
+namespace {
+
+// For a directory without a store. With a plug-in, it gets its data from the
+// log, so it begins empty only if the log is empty. The log is asked last,
+// because another instance may have just begun both the log and the archive.
+Status CheckStoreIsNotLost(archive::Service* archive,
+                           const DbOptions& options) {
+  Status checked = archive->CheckHasNoData();
+  if (checked.ok() || options.replication == nullptr) return checked;
+  Replication* const log = options.replication.get();
+  const std::unique_ptr<Loop> watchdog = NewThreadedLoop("strata-open");
+  watchdog->After(options.replication_timeout, [log] {
+    FaultDomain::RunCallback([log] { log->Stop(); }).IgnoreError();
+  });
+  StatusOr<uint64_t> last = uint64_t{0};
+  RETURN_IF_ERROR(FaultDomain::RunCallback([&] { last = log->LastIndex(); }));
+  RETURN_IF_ERROR(last.status().WithContext("cannot read the replication log"));
+  if (*last > 0) return Status::Ok();
+  return checked.WithContext("the replication log is empty");
+}
+
+}  // namespace
 
 Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
   ASSIGN_OR_RETURN(server::NodeOptions node,
@@ -25,10 +51,9 @@ Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
                                          OrStderr(options().logger)));
   if (threads_->archive != nullptr) {
     RETURN_IF_ERROR(threads_->archive->CheckDestination());
-    // With a plug-in, an empty directory gets its data from the log.
     ASSIGN_OR_RETURN(const bool exists, HasStore(env, server::DataPaths(node)));
-    if (!exists && options().replication == nullptr) {
-      RETURN_IF_ERROR(threads_->archive->CheckHasNoData());
+    if (!exists) {
+      RETURN_IF_ERROR(CheckStoreIsNotLost(threads_->archive.get(), options()));
     }
   }
   if (options().backend == BackendKind::kLevelDb) {

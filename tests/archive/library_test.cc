@@ -260,6 +260,21 @@ TEST_F(LibraryTest, AnEmptyDirectoryBesideArchivedDataFailsTheOpen) {
   EXPECT_EQ(Open()->Close(), Status::Ok());
 }
 
+TEST_F(LibraryTest, AnEmptyDirectoryNeedsAnArchiveThatResponds) {
+  MemoryBucket* const bucket = UseBucket();
+  bucket->Inject({});
+  EXPECT_THAT(Db::Open("data", options_).ToString(),
+              HasSubstr("cannot tell whether the archive has data"));
+  EXPECT_FALSE(env_.Exists("data"));
+  DbOptions plain = options_;
+  plain.archive = {};
+  CHECK_OK(Db::Open("data", plain));
+  const auto db = Open();
+  CHECK_OK(db->Put("a", "1"));
+  bucket->ClearFaults();
+  EXPECT_EQ(db->WaitArchived(Revision(), kPatience), Status::Ok());
+}
+
 TEST_F(LibraryTest, AReplacedStoreRefusesWrites) {
   MemoryBucket* const bucket = UseBucket();
   CHECK_OK(Open()->Put("a", "1"));

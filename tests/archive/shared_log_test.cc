@@ -267,6 +267,18 @@ TEST_F(SharedLogTest, AnInstanceWithLostWritesDoesNotJoinTheNewHistory) {
   EXPECT_THAT(Histories(), UnorderedElementsAre("a b "));
 }
 
+TEST_F(SharedLogTest, AnEmptyLogBesideArchivedDataFailsTheOpen) {
+  const Instance a = Open("a");
+  CHECK_OK(a->WaitArchived(Put(a, "a"), kLongWait));
+  const auto recreated = std::make_shared<MemoryLog>();
+  DbOptions options = options_;
+  options.replication = recreated->Connect();
+  EXPECT_THAT(Db::Open("b", options).ToString(),
+              testing::HasSubstr("the replication log is empty"));
+  EXPECT_TRUE(recreated->content().entries.empty());
+  EXPECT_EQ(Open("b")->Get("a").status(), Status::Ok());
+}
+
 TEST_F(SharedLogTest, AStoreThatSeedsTheLogIsArchived) {
   DbOptions standalone = options_;
   standalone.archive = {};
