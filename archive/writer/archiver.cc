@@ -157,7 +157,9 @@ void Archiver::Tick() {
   const Time began = deps_.loop->Now();
   locator_.SaveBookmark(/*now=*/false);
   const Status status = Step(hurried > current_.served || IsBaseRequested());
-  if (!status.ok()) {
+  if (status.ok()) {
+    locator_.WatchForReplacement();
+  } else {
     // An image must not stay pinned during an outage. Afterwards the leader
     // goes first.
     if (!bases_.uploading() && !start_image_until_) bases_.Cancel();

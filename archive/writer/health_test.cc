@@ -174,6 +174,28 @@ TEST_F(HealthTest, ABucketMayForbidOverwritingAndDeleting) {
   EXPECT_THAT(Ranges(), testing::MatchesRegex("[0-9]-" + Last()));
 }
 
+TEST_F(HealthTest, EveryMemberThatSeesWritesNoticesAPromotionAtOnce) {
+  Start();
+  SimMember& follower = Add();
+  follower.Start();
+  Load(5);
+  CHECK_OK(reader.PutPromotion(Timelines()[0].id()));
+  Write(&log);
+  Pass(member_.options.interval);
+  EXPECT_THAT(Stats().replaced.message(), HasSubstr("promoted-"));
+  EXPECT_EQ(follower.progress().stats.replaced, Stats().replaced);
+}
+
+TEST_F(HealthTest, AMemberThatSeesWritesNoticesARestoreInTenSeconds) {
+  Start();
+  const TimelineInfo first = Timelines()[0];
+  CHECK_OK(reader.PutTimeline(
+      {.id = TimelineId(2), .number = 2, .parent = {first.id(), first.End()}}));
+  Load(11);
+  EXPECT_THAT(Stats().replaced.message(),
+              HasSubstr(TimelineText(TimelineId(2))));
+}
+
 TEST_F(HealthTest, AReplacedPrimarySaysSoAndDeletesNoOtherTimeline) {
   member_.options.retention = 100s;
   Start();

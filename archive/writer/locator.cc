@@ -9,6 +9,10 @@ namespace strata::archive {
 namespace {
 
 constexpr Duration kBookmarkPeriod = std::chrono::seconds(10);
+// The least times between two looks for a promotion, which take one request
+// each, and for a restore, which take one for each timeline and one more.
+constexpr Duration kWatchPause = std::chrono::milliseconds(500);
+constexpr Duration kListingPause = std::chrono::seconds(10);
 
 // OK if `record` is empty.
 Status ReplacedError(const std::string& record) {
@@ -116,6 +120,7 @@ Status Locator::Refresh(bool thorough) {
 
 Status Locator::Survey() {
   ASSIGN_OR_RETURN(const bool found_new, finder_.List());
+  next_listing_ = deps_.loop->Now() + kListingPause;
   // A new timeline cannot be proven until its first segment is uploaded.
   if (found_new) RestartWaiting();
   // A start waits for this, and a proof may take long. An error comes up again
@@ -123,6 +128,21 @@ Status Locator::Survey() {
   if (timeline_ == nullptr) CheckNotReplaced().IgnoreError();
   RETURN_IF_ERROR(FindOrBegin());
   return timeline_ == nullptr ? Status::Ok() : CheckNotReplaced();
+}
+
+// Errors are left to the uploads and to Survey, which report them.
+void Locator::WatchForReplacement() {
+  const Time now = deps_.loop->Now();
+  const LogIndex last = deps_.history->last();
+  if (timeline_ == nullptr || detached_ || last == watched_to_ ||
+      now < next_watch_) {
+    return;
+  }
+  next_watch_ = now + kWatchPause;
+  if (now >= next_listing_ && finder_.List().ok()) {
+    next_listing_ = now + kListingPause;
+  }
+  if (CheckNotReplaced().ok()) watched_to_ = last;
 }
 
 // A forcing refuses no client, because the members themselves find out which

@@ -67,6 +67,10 @@ class Locator {
   Status Refresh(bool thorough);
   // Looks at all timelines. May begin one.
   Status Survey();
+  // Between two Surveys, notices soon that a cluster which takes writes has
+  // been replaced. Does nothing unless entries have arrived since it last
+  // looked. Usually one request.
+  void WatchForReplacement();
   // From now on, it begins no timeline and runs no read barrier.
   void Detach() { detached_ = true; }
   // The archive has failed, so the others have had no chance to write it.
@@ -103,6 +107,9 @@ class Locator {
   bool tentative_ = false;
   bool checking_end_ = false;
   Status replaced_;
+  LogIndex watched_to_;  // the last entry at the last look for a replacement
+  Time next_watch_ = {};
+  Time next_listing_ = {};  // of the timelines
   uint64_t timelines_begun_ = 0;
 
   bool about_to_begin_ = false;
