@@ -11,6 +11,7 @@
 #include "archive/writer/bookmark.h"
 #include "archive/writer/node_source.h"
 #include "archive/writer/s3_driver.h"
+#include "base/bytes.h"
 #include "base/loop/timer_queue.h"
 #include "base/posix/environment.h"
 #include "server/directory/data_dir.h"
@@ -51,6 +52,23 @@ Status CheckArchiveOptions(const ArchiveOptions& options,
   return RequireOption(options.max_backlog_bytes >= 64 << 10,
                        "max-backlog-bytes", "max_backlog_bytes",
                        "at least 64 KiB");
+}
+
+// Lists the archive, and writes an object that it deletes again. The name is
+// new each time, because a bucket may forbid overwriting and deleting.
+Status TryDestination(const Archive& archive) {
+  ObjectStore* const store = archive.store();
+  RETURN_IF_ERROR(store->List("", "", 1).status());
+  const std::string name = "write-test-" + HexId(archive.RandomId());
+  Status written = store->Put(name, "");
+  if (written.ok()) store->Delete(name).IgnoreError();
+  // A directory reports a read-only file system as it does an outage, but this
+  // one has just been listed.
+  if (written.code() == Code::kUnavailable &&
+      store->UrlOf("").starts_with("file://")) {
+    return FailedPreconditionError(written.message());
+  }
+  return written;
 }
 
 }  // namespace
@@ -159,18 +177,19 @@ Status Service::CheckDestination() {
   if (known ? known->url == segments_.store->UrlOf("") : HasTimeline()) {
     return Status::Ok();
   }
-  Status listed;
+  Status tried;
   RETURN_IF_ERROR(Probe([&](const Connection& probe) {
-    listed = probe.store->List("", "", 1).status();
+    tried = TryDestination(*probe.archive);
   }));
-  if (listed.code() != Code::kFailedPrecondition &&
-      listed.code() != Code::kPermissionDenied &&
-      listed.code() != Code::kUnauthenticated) {
+  if (tried.code() != Code::kFailedPrecondition &&
+      tried.code() != Code::kPermissionDenied &&
+      tried.code() != Code::kUnauthenticated) {
     return Status::Ok();
   }
   return FailedPreconditionError(
-      "nothing would be backed up, so check the archive's URL: " +
-      listed.message());
+      "nothing would be backed up, so check the archive's URL and "
+      "permissions: " +
+      tried.message());
 }
 
 // After an error, the next check writes the file again.

@@ -52,8 +52,8 @@ class Service {
   ~Service();
 
   // Fails if the store has never reached this URL, and the destination is
-  // missing or refuses it. One that is merely unreachable passes. Blocks for a
-  // few seconds at most.
+  // missing, or refuses a listing or a write. One that is merely unreachable or
+  // full passes. Blocks for a few seconds at most.
   Status CheckDestination();
   // For a store that is about to be created: fails if the archive has data, or
   // cannot be read. Blocks likewise.

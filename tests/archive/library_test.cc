@@ -249,6 +249,46 @@ TEST_F(LibraryTest, ADestinationThatHasNeverExistedFailsTheOpen) {
   }
 }
 
+TEST_F(LibraryTest, ANewDirectoryThatIsReadOnlyFailsTheOpen) {
+  for (const int error : {EACCES, EROFS}) {
+    env_.Inject({.operation = DiskOperation::kCreate,
+                 .path_part = "/archive",
+                 .count = UINT64_MAX,
+                 .status = ErrnoError("injected", error)});
+    EXPECT_THAT(Db::Open("data", options_).ToString(),
+                HasSubstr("nothing would be backed up"));
+    EXPECT_THAT(Member::Start("data", {.db = options_}).ToString(),
+                HasSubstr("nothing would be backed up"));
+    env_.ClearFaults();
+  }
+}
+
+TEST_F(LibraryTest, OnlyANewBucketMustTakeWrites) {
+  MemoryBucket* const bucket = UseBucket();
+  const StoreFault denial = {.call = StoreCall::kPut,
+                             .status = {Code::kPermissionDenied, "denied"}};
+  bucket->Inject(denial);
+  EXPECT_THAT(Db::Open("data", options_).ToString(),
+              HasSubstr("nothing would be backed up"));
+  bucket->ClearFaults();
+  CHECK_OK(Open()->WaitArchived(Revision(), kPatience));
+  for (const auto& [name, bytes] : bucket->objects()) {
+    EXPECT_THAT(name, testing::StartsWith("timeline-"));
+  }
+  bucket->Inject(denial);
+  EXPECT_EQ(Open()->Put("a", "1").status(), Status::Ok());
+}
+
+TEST_F(LibraryTest, ANewBucketMayBeFullOrForbidDeleting) {
+  MemoryBucket* const bucket = UseBucket();
+  bucket->Inject(
+      {.call = StoreCall::kPut, .status = ResourceExhaustedError("full")});
+  CHECK_OK(Db::Open("full", options_));
+  bucket->ClearFaults();
+  bucket->MakeWriteOnce();
+  EXPECT_EQ(Open()->WaitArchived(Revision(), kPatience), Status::Ok());
+}
+
 TEST_F(LibraryTest, AnEmptyDirectoryBesideArchivedDataFailsTheOpen) {
   const auto db = Open();
   CHECK_OK(db->Put("a", "1"));
