@@ -196,6 +196,36 @@ TEST_F(HealthTest, AMemberThatSeesWritesNoticesARestoreInTenSeconds) {
               HasSubstr(TimelineText(TimelineId(2))));
 }
 
+TEST_F(HealthTest, OnlyALaterRestoreOfTheSameHistoryReplacesARestoredCluster) {
+  const Origin origin = {.timeline = TimelineId(1),
+                         .position = {.index = LogIndex(1), .time = 1},
+                         .new_revision = Revision(2000),
+                         .cluster = member_.cluster()};
+  const auto put = [&](uint64_t id, uint64_t number, const Origin& parent) {
+    CHECK_OK(reader.PutTimeline({.id = TimelineId(id),
+                                 .number = number,
+                                 .cluster = member_.cluster(),
+                                 .parent = parent}));
+    Pass(61s);
+    return Stats().replaced.message();
+  };
+  Origin other = origin;
+  other.new_revision = Revision(1000);
+  CHECK_OK(reader.PutTimeline(
+      {.id = TimelineId(2), .number = 2, .parent = other}));  // an earlier one
+  CHECK_OK(member_.env.MakeDirs("data/member"));
+  CHECK_OK(WriteOrigin(&member_.env, "data", origin));
+  Start();
+  ASSERT_EQ(Timelines().back().record.parent, origin);
+  other = origin;
+  other.end = LogIndex(5);
+  EXPECT_EQ(put(3, 4, other), "") << "another member of this cluster";
+  other.timeline = TimelineId(99);
+  EXPECT_EQ(put(4, 5, other), "") << "a restore of an unrelated cluster";
+  other.timeline = TimelineId(2);
+  EXPECT_THAT(put(5, 6, other), HasSubstr(TimelineText(TimelineId(5))));
+}
+
 TEST_F(HealthTest, AReplacedPrimarySaysSoAndDeletesNoOtherTimeline) {
   member_.options.retention = 100s;
   Start();

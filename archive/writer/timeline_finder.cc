@@ -19,6 +19,14 @@ bool IsOtherLineage(const HistoryIdentity& own, const Timeline& timeline) {
   return own.id != 0 && timeline.history != 0 && own.id != timeline.history;
 }
 
+// Each member of a restored cluster may begin a timeline. They may have seen
+// different ends of the parent.
+bool IsSameRestore(const Timeline& a, const Timeline& b) {
+  return a.cluster == b.cluster && a.parent.timeline == b.parent.timeline &&
+         a.parent.position.index == b.parent.position.index &&
+         a.parent.new_revision == b.parent.new_revision;
+}
+
 }  // namespace
 
 StatusOr<bool> TimelineFinder::List() {
@@ -169,6 +177,29 @@ std::set<TimelineId> TimelineFinder::SameCluster(const Timeline& own) const {
   return ids;
 }
 
+std::set<TimelineId> TimelineFinder::Ancestry(const Timeline& timeline) const {
+  std::set<TimelineId> ids = {timeline.id};
+  TimelineId parent = timeline.parent.timeline;
+  while (parent != TimelineId() && ids.insert(parent).second && Has(parent)) {
+    parent = Get(parent).parent.timeline;
+  }
+  return ids;
+}
+
+bool TimelineFinder::Supersedes(const Timeline& restored,
+                                const Timeline& own) const {
+  const Timeline* first = &own;  // of its cluster
+  for (const TimelineId id : SameCluster(own)) {
+    if (Has(id) && Precedes(Get(id), *first)) first = &Get(id);
+  }
+  if (!Precedes(*first, restored) || IsSameRestore(*first, restored)) {
+    return false;
+  }
+  const std::set<TimelineId> ancestry = Ancestry(own);
+  return std::ranges::any_of(
+      Ancestry(restored), [&](TimelineId id) { return ancestry.contains(id); });
+}
+
 std::string TimelineFinder::Describe(const Timeline& timeline) const {
   return archive_->UrlOf(TimelineFolder(timeline.id)) + " (" + timeline.reason +
          ", " + TimeText(timeline.created) + ")";
@@ -186,8 +217,10 @@ std::string TimelineFinder::ForcingOf(const Timeline& own) const {
 StatusOr<std::string> TimelineFinder::ReplacementOf(const Timeline& own) const {
   const std::set<TimelineId> same = SameCluster(own);
   for (const auto& [id, other] : records_) {
-    if (other.restored() && same.contains(other.parent.timeline))
+    if (!other.restored() || same.contains(id)) continue;
+    if (same.contains(other.parent.timeline) || Supersedes(other, own)) {
       return Describe(other);
+    }
   }
   ASSIGN_OR_RETURN(const auto promoted, archive_->ListPromotions());
   for (const TimelineId id : promoted) {

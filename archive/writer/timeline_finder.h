@@ -56,7 +56,8 @@ class TimelineFinder {
   // The last point of `last` that is known to be the store's own history.
   StatusOr<Origin> ForkFrom(const Last& last) const;
   // What has replaced the cluster that writes `own`, for people; empty:
-  // nothing. That is a restore or a promotion.
+  // nothing. That is a restore or a promotion of that cluster, or one of a
+  // related cluster that has begun to archive later.
   StatusOr<std::string> ReplacementOf(const Timeline& own) const;
   // Likewise, the timeline of a member that was forced out of that cluster.
   std::string ForcingOf(const Timeline& own) const;
@@ -88,6 +89,10 @@ class TimelineFinder {
   std::string Describe(const Timeline& timeline) const;
   // `own` and its ancestors, back to the last restore, promotion or forcing.
   std::set<TimelineId> SameCluster(const Timeline& own) const;
+  // `timeline` and all of its known ancestors.
+  std::set<TimelineId> Ancestry(const Timeline& timeline) const;
+  // Whether `restored` is a later restore of a history that `own` comes from.
+  bool Supersedes(const Timeline& restored, const Timeline& own) const;
 
   const Archive* const archive_;
   History* const history_;

@@ -286,6 +286,20 @@ class ArchiveTest(Case):
         primary.start(PATIENCE_S)
         primary.put("key", "forced")
 
+    def test_the_later_of_two_restores_replaces_the_earlier(self) -> None:
+        self.primary().stop()
+        for name in "first", "second":
+            self.succeeds(run(STRATAUTL, "archive", "restore", self.url, f"--data-dir={self.root}/{name}"))
+        first = self.started("first", *self.archiving)
+        first.put("key", "first")
+        self.await_archived(first)
+        second = self.started("second", *self.archiving)
+        first.wait("a refusal", lambda: REPLACED in ctl(first, "put", "key", "lost").stdout, PATIENCE_S)
+        self.await_archived(second)
+        second.stop()
+        second.start(PATIENCE_S)
+        second.put("key", "second")
+
 
 if __name__ == "__main__":
     unittest.main(argv=sys.argv[:1] + sys.argv[4:])
