@@ -1,15 +1,14 @@
 #include "member/start_checks.h"
 
-#include <algorithm>
 #include <string>
 #include <vector>
 
 #include "archive/writer/destination.h"
 #include "member/orders.h"
+#include "server/above_store.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/identity.h"
 #include "server/directory/log_summary.h"
-#include "server/layout.h"
 
 namespace strata::member {
 namespace {
@@ -69,36 +68,20 @@ Status CheckArchiveNotOmitted(const ServerOptions& options) {
 
 // A member that joins gets its cluster's data, so its old files may lie in a
 // folder of its directory.
-Status CheckNotAboveStore(const ServerOptions& options) {
-  namespace layout = server::layout;
-  const std::string& directory = options.node.data_dir;
-  const std::string own = JoinPath(directory, layout::kMember);
-  if (options.join_existing || options.node.auto_rejoin ||
-      options.replication != nullptr || !options.standby.url.empty() ||
-      options.restore.any() ||
-      options.archive_bootstrap == ArchiveBootstrap::kRestore ||
-      options.env->Exists(own)) {
-    return Status::Ok();
-  }
-  const auto names = options.env->List(directory);
-  if (!names.ok()) return Status::Ok();
-  const auto store = std::ranges::find_if(*names, [&](const std::string& name) {
-    return name != layout::kStandby && !name.ends_with(layout::kRestoring) &&
-           options.env->Exists(
-               layout::InMember(JoinPath(directory, name), layout::kSnap));
-  });
-  if (store == names->end()) return Status::Ok();
-  return FailedPreconditionError(
-      directory + " has no store, but " + JoinPath(directory, *store) +
-      " has one; use that as the data directory. To found an empty store "
-      "here, first create the folder " +
-      own);
+bool FoundsEmptyStore(const ServerOptions& options) {
+  return !options.join_existing && !options.node.auto_rejoin &&
+         options.replication == nullptr && options.standby.url.empty() &&
+         !options.restore.any() &&
+         options.archive_bootstrap != ArchiveBootstrap::kRestore;
 }
 
 }  // namespace
 
 Status CheckDirectoryFits(const ServerOptions& options) {
-  RETURN_IF_ERROR(CheckNotAboveStore(options));
+  if (FoundsEmptyStore(options)) {
+    RETURN_IF_ERROR(
+        server::CheckNotAboveStore(options.env, options.node.data_dir));
+  }
   RETURN_IF_ERROR(CheckNotRestoredAlone(options));
   return CheckArchiveNotOmitted(options);
 }

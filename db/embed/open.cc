@@ -8,6 +8,7 @@
 #include "db/embed/read_only_db.h"
 #include "db/guard/guarded_db.h"
 #include "db/txn/view_reads.h"
+#include "server/above_store.h"
 
 namespace strata::embed {
 namespace {
@@ -59,6 +60,9 @@ DbOptions GuardedOptions(DbOptions options,
 StatusOr<std::unique_ptr<Db>> OpenGuarded(std::string directory,
                                           DbOptions options, MakeDb make) {
   ASSIGN_OR_RETURN(const auto pinned, PinStore(&directory, &options));
+  if (options.create_if_missing && MayReopen(options)) {
+    RETURN_IF_ERROR(server::CheckNotAboveStore(options.env, directory));
+  }
   auto db = std::make_unique<api::GuardedDb<Db>>(api::Guard::Options{
       .open =
           [directory, options,

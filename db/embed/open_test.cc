@@ -126,6 +126,22 @@ TEST_F(OpenTest, CreateIfMissingAndErrorIfExists) {
   EXPECT_EQ(TryOpen(), Code::kDataLoss);
 }
 
+TEST_F(OpenTest, TheParentOfAStoreNeedsAFolderMember) {
+  const std::string root = testing::TempDir() + "/parent";
+  for (const char* name : {"/a", "/b", "/a/nested"}) {
+    ASSERT_EQ(Db::Open(root + name).status(), Status::Ok());
+  }
+  for (const bool shared : {false, true}) {
+    const Status refused = Db::Open(root, {.shared = shared}).status();
+    EXPECT_EQ(refused.code(), Code::kFailedPrecondition);
+    EXPECT_TRUE(refused.message().contains("/parent/a has one")) << refused;
+    EXPECT_EQ(Env::Posix()->List(root)->size(), 2U);
+  }
+  EXPECT_EQ(Db::Open(root + "/a").status(), Status::Ok());
+  ASSERT_TRUE(fs::create_directory(root + "/member"));
+  EXPECT_EQ(Db::Open(root).status(), Status::Ok());
+}
+
 TEST_F(OpenTest, AFileIsNotAStore) {
   ASSERT_TRUE(WriteFileAtomically(&env_, "db", "text").ok());
   const Status refused = Db::Open("db", options_).status();

@@ -13,6 +13,7 @@
 #include "db/embed/shared/shared_db.h"
 #include "db/embed/shared/state.h"
 #include "db/guard/guarded_db.h"
+#include "server/above_store.h"
 
 namespace strata::embed::shared {
 namespace {
@@ -101,6 +102,9 @@ StatusOr<std::unique_ptr<Db>> OpenShared(std::string directory,
   if (pinned == nullptr) {
     return InvalidArgumentError(
         "DbOptions::env must be the default with DbOptions::shared");
+  }
+  if (options.create_if_missing) {
+    RETURN_IF_ERROR(server::CheckNotAboveStore(options.env, directory));
   }
   pinned->ShareWholeFileLocks();
   const auto join = [directory, options,

@@ -1,0 +1,18 @@
+#ifndef STRATA_SERVER_ABOVE_STORE_H_
+#define STRATA_SERVER_ABOVE_STORE_H_
+
+#include <string>
+
+#include "base/env.h"
+#include "base/status.h"
+
+namespace strata::server {
+
+// For an open that would create an empty store. Fails if `directory` has no
+// folder `member`, and one of its folders holds a store, because the path is
+// then probably one level off. Changes nothing.
+Status CheckNotAboveStore(Env* env, const std::string& directory);
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_ABOVE_STORE_H_
