@@ -180,9 +180,9 @@ class Instances(Case):
         revision = a.put("other", "value")["header"]["revision"]
         c.wait("progress", lambda: json.loads(watch.readline())["result"]["header"]["revision"] == revision)
 
-    def test_a_cloned_directory_serves_and_is_reported(self):
+    def test_a_cloned_directory_serves_with_an_id_of_its_own(self):
         a = self.start("a")
-        a.put("key", "old")
+        original = a.put("key", "old")["header"]["member_id"]
         a.stop()
         clone = self.new("clone")
         shutil.copytree(a.data_dir, clone.data_dir)
@@ -191,7 +191,13 @@ class Instances(Case):
         for writer, reader in ((a, clone), (clone, a)):
             writer.put("key", writer.name)
             self.assertEqual(reader.get("key"), encoded(writer.name))
-            reader.wait("a warning", lambda: "another instance has this member ID" in reader.log())
+            reader.wait("both members", lambda each=reader: len(each.must("member", "list").splitlines()) == 2)
+        ids = [each.put("key", "new")["header"]["member_id"] for each in (a, clone)]
+        self.assertEqual(ids[0], original)
+        self.assertNotEqual(ids[1], original)
+        clone.stop()
+        clone.start()
+        self.assertEqual(clone.put("key", "new")["header"]["member_id"], ids[1])
 
     def test_alarms_and_automatic_compaction_reach_all(self):
         flags = ["--auto-compaction-retention=1s", "--quota-backend-bytes=1000000"]

@@ -88,7 +88,8 @@ void Roster::Tick() {
     if (due && repeats_.has_value() && !in_flight_) Announce();
   }
   DropSilent();
-  context_->may_have_peers = !repeats_.has_value() || HasPeers();
+  context_->may_have_peers =
+      !repeats_.has_value() || HasPeers() || warned_of_twin_;
   context_->deps.set_hashed_logins(AllHave(kInstanceHashesLogins));
   Publish();
 }

@@ -27,6 +27,17 @@
 namespace strata::server {
 namespace {
 
+constexpr uint64_t kMaxMarkerBytes = 4096;
+
+// What tells two servers apart: the name and the client URLs, a line each.
+std::string OwnerOf(const NodeOptions& options) {
+  std::string owner = options.name + "\n";
+  for (const std::string& url : options.advertise_client_urls) {
+    owner += url + "\n";
+  }
+  return owner.substr(0, kMaxMarkerBytes - sizeof(uint64_t));
+}
+
 struct FirstEntry {
   Envelope header = {};
   std::string payload = {};
@@ -44,7 +55,7 @@ class SharedDirOpener {
 
  private:
   void Watch(Loop* loop);
-  Status Lock();
+  Status Lock(bool seeds);
   Status OpenDatabase();
   StatusOr<TableRows> List(engine::Table table) const;
   StatusOr<LogState> LoadState() const;
@@ -81,7 +92,7 @@ StatusOr<DataDir> SharedDirOpener::Open(
       RETURN_IF_ERROR(flush_standalone());
     }
   }
-  RETURN_IF_ERROR(Lock());
+  RETURN_IF_ERROR(Lock(/*seeds=*/standalone));
   RETURN_IF_ERROR(world_.env->MakeDirs(paths_.snap));
   RETURN_IF_ERROR(RemoveFetched(world_.env, paths_.snap));
   // A copy that fails leaves no database, so the directory still counts as
@@ -107,19 +118,31 @@ void SharedDirOpener::Watch(Loop* loop) {
   });
 }
 
-// The file marks the directory, and holds a random member id.
-Status SharedDirOpener::Lock() {
+// The file marks the directory, and holds a random member id and the server
+// that uses it. Another server may run on a copy, so it gets an id of its own,
+// unless it has to finish a seed that was begun with the old one.
+Status SharedDirOpener::Lock(bool seeds) {
   RETURN_IF_ERROR(world_.env->MakeDirs(paths_.member));
   ASSIGN_OR_RETURN(dir_.shared_lock,
                    world_.env->Open(paths_.shared, OpenMode::kCreate));
   File* const file = dir_.shared_lock.get();
   RETURN_IF_ERROR(file->Lock());
-  std::string id(sizeof(uint64_t), '\0');
   ASSIGN_OR_RETURN(const uint64_t size, file->Size());
-  if (size >= id.size()) RETURN_IF_ERROR(file->ReadAt(0, id.size(), id.data()));
-  if (AllZero(id)) {
+  std::string stored(std::min(size, kMaxMarkerBytes), '\0');
+  RETURN_IF_ERROR(file->ReadAt(0, stored.size(), stored.data()));
+  std::string id(sizeof(uint64_t), '\0');
+  std::string previous;
+  if (stored.size() >= id.size()) {
+    id = stored.substr(0, id.size());
+    previous = stored.substr(id.size());
+  }
+  const std::string owner = options_.announce ? OwnerOf(options_) : previous;
+  if (AllZero(id) || (!previous.empty() && previous != owner && !seeds)) {
     StoreBig64(id.data(), RandomId(world_));
-    RETURN_IF_ERROR(file->WriteAt(0, id));
+  }
+  if (const std::string content = id + owner; content != stored) {
+    RETURN_IF_ERROR(file->WriteAt(0, content));
+    RETURN_IF_ERROR(file->Resize(content.size()));
   }
   dir_.member = MemberId(LoadBig64(id.data()));
   RETURN_IF_ERROR(file->Sync());
