@@ -9,6 +9,7 @@
 #include "base/posix/stderr_logger.h"
 #include "db/embed/callbacks.h"
 #include "engine/errors.h"
+#include "engine/keep/read/skips.h"
 #include "server/errors.h"
 #include "server/layout.h"
 #include "server/node/quota_room.h"
@@ -185,12 +186,13 @@ Revision AutoCompaction::OldestToKeep() {
 
 Revision AutoCompaction::OldestByAgeAndCount() {
   if (!by_age() && keep_.keep_revisions == 0) return {};
-  const Revision by_count =
-      deps_.node->store()->revision() - keep_.keep_revisions;
-  if (!by_age()) return by_count;
+  const StatusOr<Revision> by_count =
+      engine::RevisionBefore(*deps_.node->store(), keep_.keep_revisions);
+  if (!by_count.ok()) return {};
+  if (!by_age()) return *by_count;
   const std::optional<int64_t> now = deps_.node->AgingNow(keep_.keep_age);
   if (!now) return {};
-  return std::min(by_count,
+  return std::min(*by_count,
                   std::max(ExpiredByTimes(*now), times_.Expired(*now)));
 }
 

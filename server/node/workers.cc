@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/keep/read/skips.h"
 #include "server/errors.h"
 #include "server/members/leader_client.h"
 #include "server/state/history_age.h"
@@ -41,6 +42,10 @@ void Workers::StartCompactor() {
             return keep > std::max(store->retained_revision(), Revision(1))
                        ? keep
                        : Revision();
+          },
+          [store = store_](int64_t count) {
+            const auto before = engine::RevisionBefore(*store, count);
+            return before.ok() ? *before : Revision();
           }},
       member_->world.logger);
   compactor_->Start();

@@ -51,7 +51,9 @@ void AutoCompactor::Schedule() {
 
 void AutoCompactor::Look() {
   if (keep_.revisions > 0) {
-    const Revision revision = store_.revision() - keep_.revisions;
+    const Revision revision = store_.before != nullptr
+                                  ? store_.before(keep_.revisions)
+                                  : store_.revision() - keep_.revisions;
     if (revision > Revision(0) && revision != last_) Compact(revision);
   } else {
     LookAtNotes();

@@ -33,6 +33,8 @@ class AutoCompactor {
     std::function<bool()> leads = [] { return true; };
     // HistoryAge::OldestToKeep, or 0 if that would discard nothing.
     std::function<Revision()> aged = [] { return Revision(); };
+    // As engine::RevisionBefore, or 0 on an error. Null: nothing was skipped.
+    std::function<Revision(int64_t count)> before = nullptr;
   };
 
   AutoCompactor(const AutoCompaction& keep, Loop* loop, Store store,

@@ -84,6 +84,22 @@ class JumpTest(Case):
         self.assertRaisesRegex(strata.CompactedError, "has lost the writes", lambda: list(db.changes(after=lost)))
         self.assertEqual([change.value for change in db.changes(after=lost, skip_gaps=True)], [b"new"])
 
+    def test_a_retention_does_not_count_skipped_revisions(self) -> None:
+        with strata.open(self.folder / "0") as db:
+            for value in b"1", b"2", b"3", b"4":
+                db.put(b"k", value)
+            db.snapshot(self.folder / "0.db")
+        with self.restore(self.folder / "0.db", "1") as db:
+            db.put(b"k", b"5")
+            db.snapshot(self.folder / "1.db")
+        strata.restore(self.folder / "1.db", self.folder / "2")
+        with strata.open(self.folder / "2", keep_revisions=3) as db:
+            self.wait_until(lambda: b"1" not in values(db, b"k"))
+            self.assertEqual(values(db, b"k"), [b"5", b"4", b"3", b"2"])
+            db.put(b"k", b"6")
+            self.wait_until(lambda: b"2" not in values(db, b"k"))
+            self.assertEqual(values(db, b"k"), [b"6", b"5", b"4", b"3"])
+
     def test_a_repair_jumps_only_if_writes_may_be_lost(self) -> None:
         with strata.open(self.folder / "db") as db:
             db.put(b"k", b"1")
