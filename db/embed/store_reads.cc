@@ -15,6 +15,7 @@
 #include "engine/keep/read/past_changes.h"
 #include "engine/keep/read/past_range.h"
 #include "engine/keep/read/past_reader.h"
+#include "engine/keep/read/skips.h"
 #include "engine/keep/state/kept_state.h"
 #include "engine/key_bounds.h"
 #include "engine/key_value.h"
@@ -107,6 +108,7 @@ class StoredChanges : public api::SelectedChanges {
     const engine::PinnedReader& reader, std::string_view key,
     Revision revision) {
   engine::PastReader past(reader);
+  RETURN_IF_ERROR(engine::CheckNotSkipped(past.kept(), revision));
   ASSIGN_OR_RETURN(const auto found, past.Find(key, revision));
   return found ? std::optional(Record::Copy(found->kv)) : std::nullopt;
 }

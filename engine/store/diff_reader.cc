@@ -7,6 +7,7 @@
 
 #include "engine/errors.h"
 #include "engine/keep/read/past_reader.h"
+#include "engine/keep/read/skips.h"
 #include "engine/key_value.h"
 #include "engine/keyspace/range.h"
 #include "engine/keyspace/selection.h"
@@ -30,8 +31,9 @@ StatusOr<std::unique_ptr<DiffReader>> DiffReader::New(
   for (const Revision at : {request.from, request.to}) {
     if (at > reader.revision()) return errors::FutureRevision();
     if (at >= reader.compacted()) continue;
-    RETURN_IF_ERROR(
-        PastReader(reader).CheckFloors(KeyBounds::Of(request.range), at));
+    const PastReader past(reader);
+    RETURN_IF_ERROR(past.CheckFloors(KeyBounds::Of(request.range), at));
+    RETURN_IF_ERROR(CheckNotSkipped(past.kept(), at));
   }
   reader.CountRanges(1);
   return std::unique_ptr<DiffReader>(new DiffReader(reader, request));

@@ -4,6 +4,7 @@
 
 #include "base/base64.h"
 #include "engine/keep/read/past_reader.h"
+#include "engine/keep/read/skips.h"
 #include "readable/object_change.h"
 #include "strata/record.h"
 
@@ -72,6 +73,7 @@ StatusOr<std::optional<std::string>> ValueAt(const engine::Store& store,
   const auto pinned = store.Pin();
   engine::PastReader past(*pinned);
   if (at <= Revision()) at = past.kept().revision();
+  RETURN_IF_ERROR(engine::CheckNotSkipped(past.kept(), at));
   ASSIGN_OR_RETURN(const auto found, past.Find(key, at));
   if (found) return std::optional<std::string>(found->kv.value);
   return std::optional<std::string>();

@@ -84,6 +84,19 @@ class JumpTest(Case):
         self.assertRaisesRegex(strata.CompactedError, "has lost the writes", lambda: list(db.changes(after=lost)))
         self.assertEqual([change.value for change in db.changes(after=lost, skip_gaps=True)], [b"new"])
 
+    def test_a_skipped_revision_cannot_be_read(self) -> None:
+        with strata.open(self.folder / "db") as db:
+            last = db.put(b"k", b"saved").revision
+            db.snapshot(self.folder / "backup")
+        db = self.restore(self.folder / "backup", "new")
+        db.put(b"k", b"new")
+        for revision in last, JUMP:
+            self.assertEqual(db.get(b"k", revision=revision).value, b"saved")
+            with db.view(revision=revision) as view:
+                self.assertEqual(view.get(b"k").value, b"saved")
+        self.assertRaisesRegex(strata.CompactedError, "has lost the writes", db.get, b"k", revision=last + 1)
+        self.assertRaisesRegex(strata.CompactedError, "has lost the writes", db.view, revision=last + 1)
+
     def test_a_retention_does_not_count_skipped_revisions(self) -> None:
         with strata.open(self.folder / "0") as db:
             for value in b"1", b"2", b"3", b"4":

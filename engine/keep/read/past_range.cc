@@ -6,6 +6,7 @@
 
 #include "engine/errors.h"
 #include "engine/keep/read/past_reader.h"
+#include "engine/keep/read/skips.h"
 #include "engine/keyspace/selection.h"
 #include "engine/sort_order.h"
 
@@ -31,6 +32,7 @@ bool PastRange::sorts() const {
 
 StatusOr<bool> PastRange::Step(const PinnedReader& reader) {
   PastReader past(reader);
+  RETURN_IF_ERROR(CheckNotSkipped(past.kept(), request_.revision));
   result_.revision = past.kept().revision();
   if (!single_.empty()) {
     ASSIGN_OR_RETURN(const auto found, past.Find(single_, request_.revision));
@@ -152,6 +154,7 @@ Status ReadPastDeadlines(const PinnedReader& reader,
     return Status::Ok();
   }
   PastReader past(reader);
+  RETURN_IF_ERROR(CheckNotSkipped(past.kept(), revision));
   for (size_t i = 0; i < keys.size() && !past.SliceIsOver(); ++i) {
     ASSIGN_OR_RETURN(const auto found, past.Find(keys[i], revision));
     deadlines->push_back(found ? found->deadline : std::nullopt);
@@ -164,7 +167,7 @@ Status CheckViewRevision(const PinnedReader& reader, Revision revision) {
   if (revision >= reader.compacted()) return Status::Ok();
   const PastReader past(reader);
   const Revision oldest = past.kept().oldest();
-  if (revision >= oldest) return Status::Ok();
+  if (revision >= oldest) return CheckNotSkipped(past.kept(), revision);
   // The error's hint names the rule whose history reaches back furthest.
   const std::vector<keep::Region>& regions = past.kept().policy().regions;
   const auto furthest = std::ranges::find(
