@@ -12,6 +12,7 @@
 #include "base/posix/environment.h"
 #include "base/random.h"
 #include "base/strings.h"
+#include "member/own_archive.h"
 #include "server/rejoin/record.h"
 #include "server/rejoin/recovery.h"
 
@@ -121,12 +122,14 @@ StatusOr<std::unique_ptr<FirstData>> FirstData::New(
     ServerOptions options, const server::NodeOptions& node, Logger* logger) {
   options.node = node;
   ASSIGN_OR_RETURN(const auto flags, FirstDataFlags(options, node));
+  const ArchiveOptions own = options.archive;
   options.archive.url = flags.archive;
   if (flags.archive.empty() && !flags.restore_flags &&
       flags.recover_from.empty()) {
     return std::unique_ptr<FirstData>();
   }
   std::unique_ptr<FirstData> first(new FirstData(options, logger));
+  first->archive_ = own;
   first->facts_.flags = flags;
   for (const auto& [url, opened] :
        {std::pair(options.archive.url, &first->own_),
@@ -267,6 +270,10 @@ Status FirstData::RestoreSnapshot(server::RestoreOptions member) const {
   member.skip_hash_check = source.skip_hash_check;
   member.new_revision = Revision(source.new_revision.value_or(0));
   member.keep_revision = source.keep_revision;
+  const OwnArchive own(archive_, options_.env, logger_);
+  RETURN_IF_ERROR(own.PrepareRestore(&member, [this](const auto& /*progress*/) {
+    return canceled_ ? Status(Code::kCanceled, "stopped") : Status::Ok();
+  }));
   ASSIGN_OR_RETURN(const server::RestoredMember made,
                    server::RestoreSnapshot(options_.env, member, logger_));
   LogClearedAlarms(made.cleared_alarms, logger_);

@@ -64,6 +64,7 @@ class FirstData {
   std::atomic<bool> canceled_ = false;
   std::optional<archive::OpenedArchive> own_;    // --archive-url
   std::optional<archive::OpenedArchive> given_;  // --restore-archive
+  ArchiveOptions archive_;  // with --archive-url, even if options_ ignores it
   // Bound to loop_.
   server::StartFacts facts_;
   std::function<bool()> peer_runs_;

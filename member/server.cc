@@ -1,5 +1,6 @@
 #include "member/server.h"
 
+#include <algorithm>
 #include <chrono>
 #include <future>
 #include <optional>
@@ -25,6 +26,7 @@
 #include "member/log_opener.h"
 #include "member/lost_quorum.h"
 #include "member/orders.h"
+#include "member/own_archive.h"
 #include "member/peer_port.h"
 #include "member/readiness.h"
 #include "member/rejoin.h"
@@ -138,7 +140,8 @@ bool SkipsRevisions(const ServerOptions& options,
 // Forces the new cluster with a node that serves nobody, because the revision
 // can move only after the whole log is applied. Takes the forcing out of
 // `node`.
-Status ForceAndSkipRevisions(server::NodeOptions* node,
+Status ForceAndSkipRevisions(const ArchiveOptions& archive,
+                             server::NodeOptions* node,
                              server::NodeDeps world) {
   world.after_flush = nullptr;
   world.random_seed = Random::SeedFromSystem();
@@ -150,7 +153,9 @@ Status ForceAndSkipRevisions(server::NodeOptions* node,
   node->force_new_cluster = node->recovering = false;
   // A member that has never had a peer has every write.
   if (membership.removed.empty()) return Status::Ok();
-  const Revision next = server::RevisionBeyond(last);
+  const Revision used =
+      OwnArchive(archive, world.env, world.logger).HighestRevision();
+  const Revision next = server::RevisionBeyond(std::max(last, used));
   world.background = nullptr;
   RETURN_IF_ERROR(server::SkipRevisions(*node, world, membership, next));
   world.logger->Info(
@@ -404,7 +409,7 @@ Status RunningServer::OpenDirectory(server::NodeOptions node,
                             .on_fatal = hooks_.on_fatal};
   world.random_seed = Random::SeedFromSystem();
   if (SkipsRevisions(options_, node)) {
-    RETURN_IF_ERROR(ForceAndSkipRevisions(&node, world));
+    RETURN_IF_ERROR(ForceAndSkipRevisions(options_.archive, &node, world));
   }
   logins_ = AddLoginThreads(&world);
   if (peers_ != nullptr) peers_->AddTo(&world);

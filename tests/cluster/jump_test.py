@@ -82,6 +82,26 @@ class Case(unittest.TestCase):
         return member
 
 
+class DefaultTest(Case):
+    def test_a_member_that_restores_when_it_starts_jumps(self) -> None:
+        self.original().stop()
+        # Each restore of the archive reserves its revision.
+        for name, jumps, flags in (("file", 1, [f"--restore-snapshot={self.backup}"]),
+                                   ("given", 1, [f"--restore-archive={self.url}"]),
+                                   ("own", 2, [*self.archiving, "--archive-bootstrap=restore"]),
+                                   ("both", 3, [*self.archiving, IGNORE, f"--restore-snapshot={self.backup}"])):
+            with self.subTest(name):
+                member = self.started(name, *flags)
+                self.assertEqual((self.revision(member), self.value(member)), (jumps * JUMP, "saved"))
+                member.stop()
+
+    def test_the_command_that_repairs_a_backup_jumps(self) -> None:
+        self.original().stop()
+        run(STRATAUTL, "db", "repair", f"--data-dir={self.backup}", f"--to={self.root}/new")
+        member = self.started("new")
+        self.assertEqual((self.revision(member), self.value(member)), (JUMP, "saved"))
+
+
 class SkippedRevisionTest(Case):
     def test_a_read_at_a_skipped_revision_is_refused(self) -> None:
         self.original().stop()
@@ -94,6 +114,76 @@ class SkippedRevisionTest(Case):
                 done = ctl(member, *read, 5)
                 self.assertNotEqual(done.returncode, 0, done.stdout)
                 self.assertIn("has been compacted", done.stdout)
+
+
+class RecoveryTest(Case):
+    def survivor(self) -> Member:
+        some = self.enterContext(Cluster([STRATAD] * 2, self.archiving, level=None))
+        survivor = some.leader()
+        self.archived(survivor)
+        survivor.put("key", "kept")
+        self.archived(survivor)
+        for member in some.members:
+            member.stop()
+        return survivor
+
+    def test_a_recovery_jumps_beyond_a_rehearsed_restore(self) -> None:
+        survivor = self.survivor()
+        self.must(run(STRATAUTL, "archive", "restore", self.url, f"--data-dir={self.root}/rehearsal"))
+        survivor.launch()
+        cluster.wait("the recovery", lambda: ctl(survivor, "cluster", "recover", "--yes").returncode == 0, PATIENCE_S,
+                     survivor.log_tail)
+        self.assertEqual((self.revision(survivor), self.value(survivor)), (2 * JUMP, "kept"))
+
+    def test_a_missing_archive_does_not_block_a_recovery(self) -> None:
+        survivor = self.survivor()
+        shutil.rmtree(self.root / "archive")
+        survivor.flags = [*survivor.flags, "--force-new-cluster"]
+        survivor.start(PATIENCE_S)
+        self.assertEqual((self.revision(survivor), self.value(survivor)), (JUMP, "kept"))
+
+
+class LaterChangesTest(Case):
+    def restoring(self, backup: pathlib.Path, directory: str = "new") -> Member:
+        return self.member(directory, *self.archiving, IGNORE, f"--restore-snapshot={backup}")
+
+    def purge(self, member: Member) -> None:
+        self.must(ctl(member, "del", "key"))
+        self.assertIn("Purged the past", ctl(member, "purge", "key", "--yes").stdout)  # 1: the archive still has it
+        self.archived(member)
+
+    def test_a_snapshot_from_before_a_purge_is_refused(self) -> None:
+        original = self.original()
+        self.purge(original)
+        original.stop()
+        self.check_refuses(self.restoring(self.backup), "--restore-to-revision=4 restores the same state")
+        self.assertEqual([path for path in (self.root / "new").rglob("*") if path.name == "db"], [])
+        member = self.started("new", *self.archiving, IGNORE, f"--restore-archive={self.url}",
+                              "--restore-to-revision=4")
+        self.assertEqual((self.value(member), self.value(member, "last")), ("", "v"))
+
+    def test_a_snapshot_from_after_the_purge_or_of_another_cluster_is_restored(self) -> None:
+        original = self.original()
+        self.purge(original)
+        self.must(ctl(original, "snapshot", "save", self.root / "later"))
+        original.stop()
+        self.must(ctl(self.started("other"), "snapshot", "save", self.root / "foreign"))
+        for name in "foreign", "later":
+            member = self.restoring(self.root / name, f"from-{name}")
+            member.start(PATIENCE_S)
+            member.stop()
+
+    def test_a_snapshot_from_before_authentication_is_refused(self) -> None:
+        original = self.original()
+        for command in "user add root:secret", "user grant-role root root", "auth enable":
+            self.must(ctl(original, *command.split()))
+        self.archived(original, "--user=root:secret")
+        self.must(ctl(original, "snapshot", "save", self.root / "later", "--user=root:secret"))
+        original.stop()
+        self.check_refuses(self.restoring(self.backup), "authentication was turned on after this snapshot")
+        member = self.restoring(self.root / "later")
+        member.launch()
+        member.wait("serves", lambda: ctl(member, "get", "key", "--user=root:secret").returncode == 0, PATIENCE_S)
 
 
 if __name__ == "__main__":
