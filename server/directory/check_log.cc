@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "engine/meta.h"
+#include "engine/store/restore.h"
 #include "server/directory/first_log.h"
 #include "server/directory/identity.h"
 #include "server/directory/member_level.h"
@@ -194,9 +196,31 @@ EntryFilter StartFilter(const NodeOptions& options) {
           .recent_bytes = std::min(kRecentBytes, options.max_log_bytes)};
 }
 
+// A jump is a compaction, and the compacted revision never decreases.
+Status CheckNotBeforeRestore(std::string_view metadata,
+                             const engine::View& database,
+                             const std::string& path) {
+  const StatusOr<LogOwner> owner = DecodeLogOwner(metadata);
+  if (!owner.ok() || owner->restored_at == Revision()) return Status::Ok();
+  ASSIGN_OR_RETURN(
+      const Revision compacted,
+      engine::ReadCompaction(database, engine::meta::kScheduledCompact));
+  if (compacted >= owner->restored_at) return Status::Ok();
+  return DataLossError(
+      path + " is not the database of this log: the store was restored at " +
+      "revision " + std::to_string(owner->restored_at.value()) +
+      ", and the file is from before that. Put the right file back, or restore "
+      "a backup into a new directory");
+}
+
 Status CheckLog(const NodeOptions& options, const NodeDeps& world,
                 const WalContent& log, DataDir* dir,
                 std::optional<Departure>* departure) {
+  if (dir->backend != nullptr) {
+    ASSIGN_OR_RETURN(const auto view, dir->backend->NewView());
+    RETURN_IF_ERROR(CheckNotBeforeRestore(log.metadata, *view,
+                                          DataPaths(options).database));
+  }
   ASSIGN_OR_RETURN(const std::string logged,
                    CheckEntries(options, world, log, dir, departure));
   if (IsDecided(logged)) {

@@ -2,10 +2,13 @@
 #define STRATA_SERVER_DIRECTORY_CHECK_LOG_H_
 
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/status.h"
 #include "base/types.h"
+#include "engine/backend.h"
 #include "raft/types.h"
 #include "server/directory/data_dir.h"
 #include "server/options.h"
@@ -23,6 +26,13 @@ struct Departure {
 // Omits the old entries whose whole effect is in the database. The membership
 // and the cluster version are rebuilt from the others.
 EntryFilter StartFilter(const NodeOptions& options);
+
+// DataLoss if the log with this metadata record was begun by a restore, and the
+// database at `path` is from before that restore. The log's indexes have begun
+// again, so such a database could pass for an older state.
+Status CheckNotBeforeRestore(std::string_view metadata,
+                             const engine::View& database,
+                             const std::string& path);
 
 // Checks the whole log before any of it is applied or repaired, and rejects a
 // log that this version does not support. Sets the ids, `alone` and `level` in

@@ -12,6 +12,7 @@ namespace {
 // etcdserverpb.Metadata.
 constexpr uint32_t kNodeId = 1;
 constexpr uint32_t kClusterId = 2;
+constexpr uint32_t kRestoredAt = 9000;  // Strata only; etcd skips it
 
 raft::Entry MakeEntry(const raft::ConfChange& change, LogIndex index,
                       Term term) {
@@ -27,6 +28,10 @@ std::string EncodeLogOwner(const LogOwner& owner) {
   std::string bytes;
   wire::AppendUint(&bytes, kNodeId, owner.member.value());
   wire::AppendUint(&bytes, kClusterId, owner.cluster.value());
+  if (owner.restored_at != Revision()) {
+    wire::AppendUint(&bytes, kRestoredAt,
+                     static_cast<uint64_t>(owner.restored_at.value()));
+  }
   return bytes;
 }
 
@@ -37,6 +42,8 @@ StatusOr<LogOwner> DecodeLogOwner(std::string_view bytes) {
   while (reader.Next(&field)) {
     if (field.number == kNodeId) owner.member = MemberId(field.varint);
     if (field.number == kClusterId) owner.cluster = ClusterId(field.varint);
+    if (field.number == kRestoredAt)
+      owner.restored_at = Revision(static_cast<int64_t>(field.varint));
   }
   if (!reader.ok() || owner.member == MemberId()) {
     return DataLossError("the log's metadata record is damaged");

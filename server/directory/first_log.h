@@ -19,6 +19,8 @@ namespace strata::server {
 struct LogOwner {
   MemberId member = {};
   ClusterId cluster = {};
+  // The revision to which a restore has jumped before the log began; 0: none.
+  Revision restored_at = {};
 };
 std::string EncodeLogOwner(const LogOwner& owner);
 // DataLoss if it names no member.

@@ -17,6 +17,7 @@
 #include "engine/store/pinned_reader.h"
 #include "server/auth/password.h"
 #include "server/auth/simple_tokens.h"
+#include "server/directory/check_log.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/first_log.h"
 #include "server/directory/missing_segment.h"
@@ -274,6 +275,7 @@ StatusOr<ReadOnlyStore::Files> ReadOnlyStore::ReadFiles(
     log = ReadIfUnsynced(options.env, paths, applied, log.status());
   }
   if (!log.ok()) return ExplainLateLog(log.status(), paths.database, applied);
+  RETURN_IF_ERROR(CheckNotBeforeRestore(log->metadata, *view, paths.database));
   files.log = *std::move(log);
   if (files.log.end.has_writer && !knows_readers) {
     return FailedPreconditionError(

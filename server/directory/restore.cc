@@ -42,6 +42,7 @@ struct NewMember {
   snapshot::MemberRecord self = {};
   std::vector<snapshot::MemberRecord> members = {};
   ClusterId cluster = {};
+  Revision restored_at = {};  // as in LogOwner
 };
 
 bool JumpsByDefault(const RestoreOptions& options) {
@@ -195,9 +196,10 @@ Status CheckPages(engine::Backend* backend, const std::string& path) {
   return first;
 }
 
-// Rewrites the database for the new cluster. Returns its newest revision.
+// Rewrites the database for the new cluster, and sets made->restored_at.
+// Returns the database's newest revision.
 StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
-                           const std::string& path, const NewMember& made,
+                           const std::string& path, NewMember* made,
                            const FirstLog& log, Logger* logger,
                            std::vector<std::string>* alarms) {
   BtreeOptions btree;
@@ -239,7 +241,7 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
     newest = RevisionBeyond(std::max(newest, compacted));
     RETURN_IF_ERROR(BumpRevision(backend.get(), newest, &batch));
   }
-  for (const snapshot::MemberRecord& member : made.members) {
+  for (const snapshot::MemberRecord& member : made->members) {
     batch.Put(engine::Table::kMembers, HexId(member.id.value()),
               snapshot::EncodeMemberJson(member));
   }
@@ -251,6 +253,10 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
   batch.Erase(engine::Table::kMeta, engine::meta::kConfState);
   RETURN_IF_ERROR(backend->Write(batch));
   RETURN_IF_ERROR(backend->Sync());
+  // The restore of an archive has jumped before it comes here.
+  ASSIGN_OR_RETURN(const auto view, backend->NewView());
+  ASSIGN_OR_RETURN(const Revision skipped_to, engine::LastSkippedTo(*view));
+  if (skipped_to == newest) made->restored_at = newest;
   return newest;
 }
 
@@ -267,8 +273,9 @@ Status WriteLog(Env* env, const DataPaths& paths, const NewMember& made,
   }
   snapshot.data = snapshot::EncodeV2Store(membership, last.index);
   RETURN_IF_ERROR(snapshot::WriteSnapFile(env, paths.snap, snapshot));
-  const std::string owner =
-      EncodeLogOwner({.member = made.self.id, .cluster = made.cluster});
+  const std::string owner = EncodeLogOwner({.member = made.self.id,
+                                            .cluster = made.cluster,
+                                            .restored_at = made.restored_at});
   ASSIGN_OR_RETURN(const auto wal,
                    Wal::Create(env, paths.wal, owner,
                                {.segment_bytes = segment_bytes}, logger));
@@ -459,7 +466,7 @@ StatusOr<RestoredMember> StageSnapshot(Env* env, const RestoreOptions& options,
                           .member = made.self.id,
                           .cluster = made.cluster};
   ASSIGN_OR_RETURN(restored.revision,
-                   Rewrite(env, options, paths.database, made, log, logger,
+                   Rewrite(env, options, paths.database, &made, log, logger,
                            &restored.cleared_alarms));
   // etcdutl makes no jump from the same flags, and etcd compares no lineages.
   // Only another cluster id makes such a member and this one refuse each other.

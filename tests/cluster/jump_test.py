@@ -186,5 +186,28 @@ class LaterChangesTest(Case):
         member.wait("serves", lambda: ctl(member, "get", "key", "--user=root:secret").returncode == 0, PATIENCE_S)
 
 
+class MixedFilesTest(Case):
+    def test_the_database_of_the_original_is_refused_and_an_older_one_of_its_own_is_not(self) -> None:
+        self.original().stop()
+        self.must(run(STRATAUTL, "snapshot", "restore", self.backup, f"--data-dir={self.root}/snapshot"))
+        self.must(run(STRATAUTL, "archive", "restore", self.url, f"--data-dir={self.root}/archived"))
+        for name in "snapshot", "archived":
+            with self.subTest(name):
+                member = self.started(name)
+                member.stop()
+                shutil.copy(member.data_dir / DATABASE, self.root / "own")
+                member.start(PATIENCE_S)
+                for number in range(10):
+                    member.put("key", str(number))
+                member.stop()
+                shutil.copy(self.root / "original" / DATABASE, member.data_dir / DATABASE)
+                self.check_refuses(member, "is not the database of this log")
+                self.assertIn("is not the database of this log",
+                              run(STRATAUTL, "db", "get", "key", f"--data-dir={member.data_dir}").stdout)
+                shutil.copy(self.root / "own", member.data_dir / DATABASE)
+                member.start(PATIENCE_S)
+                self.assertEqual(self.value(member), "9")
+
+
 if __name__ == "__main__":
     unittest.main(argv=sys.argv[:1] + sys.argv[4:], verbosity=2)
