@@ -235,6 +235,33 @@ class ValuesInTheIndex(unittest.TestCase):
             self.assertEqual(before[:1] + before[2:], after[:1] + after[2:])
 
 
+class Recovery(unittest.TestCase):
+    def test_a_survivor_of_release_1_4_must_be_restarted_or_keep_the_revision(self):
+        old, = (release / "stratad" for release in RELEASES if release.name == "1.4.0")
+        for upgrades, flags, revision in (True, [], 2 * 10**9), (False, ["--keep-revision"], 3):
+            with self.subTest(flags), cluster.Cluster([str(old)] * 2, level=None) as some:
+                self.recover(some, upgrades, flags, revision)
+
+    def recover(self, some, upgrades, flags, revision):
+        survivor = some.leader()
+
+        def recover(*flags):
+            return subprocess.run([NEW / "stratactl", f"--endpoints={survivor.endpoint}", "cluster", "recover", "--yes",
+                                   *flags], capture_output=True, text=True, env=server.clean_environment(),
+                                  check=False, timeout=PATIENCE_S)
+        for value in "first", "second":
+            ctl(survivor, "put", "key", value)
+        some.follower().kill()
+        survivor.wait("the refusal", lambda: "runs a release that discards the history" in recover().stderr, PATIENCE_S)
+        if upgrades:
+            survivor.kill()
+            survivor.binary = str(NEW / "stratad")
+            survivor.launch()
+        survivor.wait("the recovery", lambda: recover(*flags).returncode == 0, PATIENCE_S)
+        self.assertEqual(survivor.must_status()["header"]["revision"], revision)
+        self.assertEqual(ctl(survivor, "get", "key", "--at=2", "--print-value-only"), "first\n")
+
+
 for release, kind in itertools.product(RELEASES, (OnRaft, OnPostgres)):
     name = f"{kind.__name__}_{release.name.replace('.', '_')}"
     globals()[name] = type(name, (kind, unittest.TestCase), {"release": release})
