@@ -13,6 +13,7 @@
 #include "engine/btree/zstd/dictionary_files.h"
 #include "engine/forwarding_backend.h"
 #include "server/directory/data_dir.h"
+#include "server/directory/first_log.h"
 #include "server/directory/restore.h"
 #include "server/layout.h"
 #include "server/repair/identity.h"
@@ -62,7 +63,7 @@ class Repair {
     ASSIGN_OR_RETURN(file_, DamagedFile::Open(paths_.database, &options_));
     ASSIGN_OR_RETURN(log_, DamagedLog::Open(paths_.wal, &options_));
     RETURN_IF_ERROR(FindStates());
-    if (is_file_) RETURN_IF_ERROR(AcceptAsBackup());
+    RETURN_IF_ERROR(is_file_ ? AcceptAsBackup() : CheckLogIsOfDatabase());
     ASSIGN_OR_RETURN(identity_, Identity::Read(env_, paths_.snap, *file_,
                                                states_[0], *log_));
     if (identity_.has_other_voters && !is_file_ && !options_.quorum_lost) {
@@ -247,6 +248,21 @@ class Repair {
                              std::bind_front(&Repair::RankOf, this));
     if (states_.size() > kStatesTried) states_.pop_back();
     return Status::Ok();
+  }
+
+  // As CheckNotBeforeRestore. Only the newest state shows it, because a
+  // restored file may still have an older one from before its jump.
+  Status CheckLogIsOfDatabase() const {
+    const StatusOr<LogOwner> owner = DecodeLogOwner(log_->metadata());
+    if (!owner.ok() || !states_[0].newest() ||
+        states_[0].compacted >= owner->restored_at) {
+      return Status::Ok();
+    }
+    return FailedPreconditionError(
+        paths_.database +
+        " is not the database of this log, but from before the restore that "
+        "began it, so a repair would mix two stores. Put the right file back, "
+        "or restore a backup");
   }
 
   // Collects the file's usable states (committed versions) in states_, and

@@ -202,9 +202,11 @@ class MixedFilesTest(Case):
                 member.stop()
                 shutil.copy(self.root / "original" / DATABASE, member.data_dir / DATABASE)
                 self.check_refuses(member, "is not the database of this log")
-                self.assertIn("is not the database of this log",
-                              run(STRATAUTL, "db", "get", "key", f"--data-dir={member.data_dir}").stdout)
+                repair = ["db", "repair", f"--data-dir={member.data_dir}", f"--to={self.root}/{name}.new"]
+                for command in repair, ["db", "get", "key", f"--data-dir={member.data_dir}"]:
+                    self.assertIn("is not the database of this log", run(STRATAUTL, *command).stdout)
                 shutil.copy(self.root / "own", member.data_dir / DATABASE)
+                self.must(run(STRATAUTL, *repair))
                 member.start(PATIENCE_S)
                 self.assertEqual(self.value(member), "9")
 
