@@ -22,6 +22,7 @@
 #include "db/author.h"
 #include "db/keep.h"
 #include "db/reads.h"
+#include "db/timed_view.h"
 #include "db/txn_shape.h"
 #include "engine/errors.h"
 #include "engine/keep_requests.h"
@@ -374,6 +375,7 @@ class RemoteDb : public Base {
   }
 
   StatusOr<ReadView> NewView(Revision revision) const override {
+    if (revision <= Revision()) return NewPresentView();
     const StatusOr<ReadView> recent = Db::NewView(revision);
     if (recent.status().reason() != Reason::kCompacted) {
       RETURN_IF_ERROR(recent.status());
@@ -506,15 +508,7 @@ class RemoteDb : public Base {
     return stats;
   }
   StatusOr<Revision> CurrentRevision() const override {
-    StatusOr<Revision> read = Db::CurrentRevision();
-    if (read.status().code() != Code::kPermissionDenied) return read;
-    // An empty transaction needs no permission. etcd would serve it from local
-    // state, but sends a nested one through the log, which is linearizable.
-    TxnRequest nothing;
-    nothing.success.emplace_back(std::make_unique<TxnRequest>());
-    ASSIGN_OR_RETURN(const std::string answer,
-                     Wait(kTxn, client::Encode(nothing, /*serializable=*/false),
-                          /*is_read=*/true));
+    ASSIGN_OR_RETURN(const std::string answer, AskForRevision());
     return client::RevisionIn(answer);
   }
   Revision revision() const override {
@@ -525,6 +519,29 @@ class RemoteDb : public Base {
   bool closed() const override { return core_->closed; }
 
  protected:
+  // Returns a response whose header has the current revision.
+  StatusOr<std::string> AskForRevision() const {
+    const RangeRequest count = {.range = {.key = kZeroKey}, .count_only = true};
+    StatusOr<std::string> answer =
+        Wait(kRange, client::Encode(count, options_.serializable));
+    if (answer.ok()) RETURN_IF_ERROR(client::DecodeRange(*answer).status());
+    if (answer.status().code() != Code::kPermissionDenied) return answer;
+    // An empty transaction needs no permission. etcd would serve it from local
+    // state, but sends a nested one through the log, which is linearizable.
+    TxnRequest nothing;
+    nothing.success.emplace_back(std::make_unique<TxnRequest>());
+    return Wait(kTxn, client::Encode(nothing, /*serializable=*/false),
+                /*is_read=*/true);
+  }
+  StatusOr<ReadView> NewPresentView() const {
+    ASSIGN_OR_RETURN(const std::string answer, AskForRevision());
+    const ReadView all = client::RemoteView(Calls(), options_.serializable,
+                                            client::RevisionIn(answer));
+    const int64_t hidden_until = NumberIn(answer, rpc::kHiddenUntilField);
+    if (hidden_until <= 0) return all;
+    return api::WithoutExpiredKeys(all, engine::TimestampOf(hidden_until));
+  }
+
   StatusOr<std::string> Wait(std::string_view method,
                              std::string request) const {
     return Wait(method, std::move(request), MayRetry(method));

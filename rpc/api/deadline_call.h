@@ -26,6 +26,11 @@ inline constexpr uint32_t kDeadlineKeysField = 9021;
 inline constexpr uint32_t kNoDeadlinesField = 9022;
 inline constexpr size_t kMaxDeadlineKeys = 1024;
 
+// In the response to etcd's Range, from a standby that has overdue keys: its
+// time, in nanoseconds since 1970. A view reads by revision, so the client
+// hides the keys that were due by then.
+inline constexpr uint32_t kHiddenUntilField = 9023;
+
 // The string views in these two structs point into bytes that the caller owns.
 struct DeadlineRequest {
   std::string_view key = {};

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -139,6 +140,7 @@ struct BegunRange {
   server::Access access = {};
   Time began = {};
   std::string_view caller = {};  // valid until the reply
+  std::optional<Timestamp> hide_until = {};
 };
 
 // `result` is null if the range has failed with `status`.
@@ -156,7 +158,12 @@ void FinishRange(server::Node* node, const etcdserverpb::RangeRequest& request,
   if (!status.ok()) return reply(status);
   Status allowed = node->auth()->CheckUnchanged(range.access);
   if (!allowed.ok()) return reply(std::move(allowed));
-  reply(EncodeRangeResponse(CurrentHeader(node), *result));
+  std::string response = EncodeRangeResponse(CurrentHeader(node), *result);
+  if (range.hide_until.has_value()) {
+    wire::AppendInt(&response, kHiddenUntilField,
+                    Duration(range.hide_until->time_since_epoch()).count());
+  }
+  reply(std::move(response));
 }
 
 // Whether the response to a get of one key is paid for without waiting.
@@ -175,7 +182,8 @@ void AnswerRange(server::Node* node, server::ReadPool* pool,
   if (!access.ok()) return reply(access.status());
   BegunRange begun = {std::move(*access), node->slow_log()->Now(),
                       credentials.caller};
-  if (request->range_end().empty()) {
+  if (request->revision() <= 0) begun.hide_until = node->expirer()->HideUntil();
+  if (request->range_end().empty() && !begun.hide_until.has_value()) {
     const auto result = node->store()->Range(server::FromProto(*request));
     if (!result.ok() || ReserveForGet(*result, credentials.budget)) {
       return FinishRange(node, *request, begun, result.status(),
@@ -189,7 +197,7 @@ void AnswerRange(server::Node* node, server::ReadPool* pool,
         range->began = node->slow_log()->Now();
         return std::make_unique<server::TxnReads>(
             *node->store(), server::AsTxn(server::FromProto(*request)),
-            server::TxnReads::Purpose::kRange);
+            server::TxnReads::Purpose::kRange, range->hide_until);
       },
       [node, request, range, reply](const StatusOr<TxnResult>& txn) {
         FinishRange(
@@ -219,9 +227,16 @@ StatusOr<std::string> ReadWithDeadline(
     const etcdserverpb::RangeRequest& request) {
   ASSIGN_OR_RETURN(const server::Access access,
                    AccessToRead(node, credentials, request));
-  ASSIGN_OR_RETURN(const engine::RangeWithDeadline found,
+  ASSIGN_OR_RETURN(engine::RangeWithDeadline found,
                    engine::ReadKeyWithDeadline(*node->store(), request.key(),
                                                Revision(request.revision())));
+  if (const auto now = node->expirer()->HideUntil();
+      now && request.revision() <= 0 && found.deadline &&
+      *found.deadline <= *now) {
+    found.range.kvs.clear();
+    found.range.count = 0;
+    found.deadline.reset();
+  }
   if (!ReserveForGet(found.range, credentials.budget)) {
     return errors::TooManyRequests();
   }
@@ -274,7 +289,7 @@ void AnswerReadTxn(server::Node* node, server::ReadPool* pool,
       [node, request]() -> StatusOr<std::unique_ptr<server::TxnReads>> {
         return std::make_unique<server::TxnReads>(
             *node->store(), server::FromProto(*request),
-            server::TxnReads::Purpose::kReadOnly);
+            server::TxnReads::Purpose::kReadOnly, node->expirer()->HideUntil());
       },
       [node, checked = std::move(*access),
        reply](const StatusOr<TxnResult>& result) {

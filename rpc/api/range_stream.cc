@@ -16,6 +16,7 @@
 #include "rpc/api/local_copy.h"
 #include "rpc/api/unary.h"
 #include "server/load/budget.h"
+#include "server/load/overdue_keys.h"
 #include "server/node/expirer.h"
 #include "server/state/convert.h"
 #include "server/state/validate.h"
@@ -161,12 +162,29 @@ class RangeStream : public StreamHandler,
     through ? sink_->Finish(more.status()) : Wake();
   }
 
-  // Returns whether more pieces follow.
-  StatusOr<bool> Continue() {
-    if (!first_read_ && scan_ == nullptr) {
+  // Returns whether the first piece may be read.
+  StatusOr<bool> Prepare() {
+    if (reader_ == nullptr) {
       RETURN_IF_ERROR(CheckLocalCopy(*node_));
       RETURN_IF_ERROR(CheckAccess());
       reader_ = node_->store()->Pin();
+      const std::optional<Timestamp> now = node_->expirer()->HideUntil();
+      if (now.has_value() && request_.revision() <= 0)
+        overdue_.emplace(reader_.get(), server::FromProto(request_).range,
+                         *now);
+    }
+    if (!overdue_) return true;
+    size_t work = kTurnWork;
+    ASSIGN_OR_RETURN(const bool found, overdue_->Step(&work));
+    RETURN_IF_ERROR(Reserve(overdue_->memory_bytes()));
+    return found;
+  }
+
+  // Returns whether more pieces follow.
+  StatusOr<bool> Continue() {
+    if (!first_read_ && scan_ == nullptr) {
+      ASSIGN_OR_RETURN(const bool ready, Prepare());
+      if (!ready) return true;
     }
     if (scan_ == nullptr) BeginScan();
     // This turn may be only for a compaction, which no longer waits.
@@ -196,6 +214,11 @@ class RangeStream : public StreamHandler,
     return budget_ == nullptr ? Status::Ok() : budget_->Reserve(bytes);
   }
 
+  // How many more keys the limit allows, or 0 if there is no limit.
+  int64_t Remaining() const {
+    return request_.limit() > 0 ? request_.limit() - taken_ : 0;
+  }
+
   void BeginScan() {
     RangeRequest request = NextPiece();
     if (first_read_ && DelaysCompaction()) {
@@ -205,15 +228,28 @@ class RangeStream : public StreamHandler,
     }
     if (listing_) {
       request.max_bytes = 0;
-      request.limit = request_.limit() > 0 ? request_.limit() - taken_ : 0;
+      request.limit = Remaining();
+    }
+    std::optional<Revision> current;
+    if (overdue_ && !first_read_) current = reader_->revision();
+    if (overdue_ && Remaining() > 0 && request.limit == Remaining()) {
+      request.limit = overdue_->Widen(request.limit);
+      if (!listing_) request.limit = std::min(request.limit, kPieceKeys);
     }
     reader_->CountRanges(1);
-    scan_ = reader_->Scan(request, std::nullopt);
+    scan_ = reader_->Scan(request, current);
   }
 
   // Returns whether more pieces follow. Rechecks access to the whole range.
   StatusOr<bool> SendPiece(RangeResult piece) {
     RETURN_IF_ERROR(CheckAccess());
+    if (piece.more && !piece.kvs.empty()) {
+      ASSIGN_OR_RETURN(const KeyValue last,
+                       engine::DecodeKeyValue(piece.kvs.back()));
+      if (!listing_) from_.assign(last.key).push_back('\0');
+      piece_keys_ = KeysPerPiece(piece);
+    }
+    if (overdue_) RETURN_IF_ERROR(overdue_->Hide(Remaining(), &piece));
     if (!first_read_) {
       first_read_ = true;
       first_revision_ = piece.revision;
@@ -223,11 +259,8 @@ class RangeStream : public StreamHandler,
     const bool limit_reached =
         request_.limit() > 0 && taken_ == request_.limit();
     if (piece.more && !limit_reached) {
-      ASSIGN_OR_RETURN(const KeyValue last,
-                       engine::DecodeKeyValue(piece.kvs.back()));
-      if (!listing_) from_.assign(last.key).push_back('\0');
-      piece_keys_ = KeysPerPiece(piece);
-      sink_->Write(StreamMessage(EncodeRangePiece(piece, nullptr)));
+      if (!piece.kvs.empty())
+        sink_->Write(StreamMessage(EncodeRangePiece(piece, nullptr)));
       return true;
     }
     ResponseHeader header = CurrentHeader(node_);
@@ -269,6 +302,7 @@ class RangeStream : public StreamHandler,
       reader_;                               // null once the rest is listed
   std::unique_ptr<engine::RangeScan> scan_;  // of a piece, or of the whole rest
   bool listing_ = false;                     // it is of the whole rest
+  std::optional<server::OverdueKeys> overdue_;  // that a standby hides
   bool first_read_ = false;
   Revision first_revision_;  // the store's revision at the first piece
   int64_t count_ = 0;

@@ -28,10 +28,11 @@ bool Covers(const KeyRange& outer, const KeyRange& inner) {
 }  // namespace
 
 TxnReads::TxnReads(const engine::Store& store, TxnRequest request,
-                   Purpose purpose)
+                   Purpose purpose, std::optional<Timestamp> hide_until)
     : request_(std::move(request)),
       purpose_(purpose),
       store_(&store),
+      hide_until_(hide_until),
       reader_(store.Pin()) {
   result_.revision = reader_->revision();
   branching_.push_back({.request = &request_, .result = &result_});
@@ -51,12 +52,44 @@ StatusOr<bool> TxnReads::Step(size_t work) {
     RETURN_IF_ERROR(range_error_);
   }
   for (; next_read_ < reads_.size(); ++next_read_) {
-    if (scan_ == nullptr) scan_ = Begin(reads_[next_read_]);
-    ASSIGN_OR_RETURN(const bool done, scan_->Step(&work));
+    ASSIGN_OR_RETURN(const bool done, StepRead(reads_[next_read_], &work));
     if (!done) return false;
-    Finish(reads_[next_read_]);
   }
   return true;
+}
+
+StatusOr<bool> TxnReads::StepRead(const Read& read, size_t* work) {
+  if (hide_until_ && read.request.revision <= Revision(0)) {
+    if (!overdue_)
+      overdue_.emplace(reader_.get(), read.request.range, *hide_until_);
+    ASSIGN_OR_RETURN(const bool found, overdue_->Step(work));
+    if (!found) return false;
+  }
+  if (scan_ == nullptr) scan_ = Begin(read);
+  ASSIGN_OR_RETURN(const bool done, scan_->Step(work));
+  if (!done) return false;
+  Finish(read);
+  if (overdue_)
+    RETURN_IF_ERROR(overdue_->Hide(read.request.limit, read.result));
+  overdue_.reset();
+  return true;
+}
+
+StatusOr<std::optional<bool>> TxnReads::StepCompare(const Compare& compare,
+                                                    size_t* work) {
+  std::optional<bool> holds;
+  if (hide_until_) {
+    if (!overdue_) overdue_.emplace(reader_.get(), &compare, *hide_until_);
+    ASSIGN_OR_RETURN(const bool done, overdue_->Step(work));
+    if (!done) return holds;
+    holds = overdue_->holds();
+    overdue_.reset();
+    return holds;
+  }
+  if (compare_ == nullptr) compare_ = reader_->Scan(compare);
+  ASSIGN_OR_RETURN(const bool done, compare_->Step(work));
+  if (done) holds = std::exchange(compare_, nullptr)->holds();
+  return holds;
 }
 
 StatusOr<bool> TxnReads::ChooseBranches(size_t* work) {
@@ -65,12 +98,10 @@ StatusOr<bool> TxnReads::ChooseBranches(size_t* work) {
     const std::vector<Compare>& compares = txn.request->compare;
     bool holds = true;
     for (; holds && txn.next_compare < compares.size(); ++txn.next_compare) {
-      if (compare_ == nullptr) {
-        compare_ = reader_->Scan(compares[txn.next_compare]);
-      }
-      ASSIGN_OR_RETURN(const bool done, compare_->Step(work));
-      if (!done) return false;
-      holds = std::exchange(compare_, nullptr)->holds();
+      ASSIGN_OR_RETURN(const std::optional<bool> outcome,
+                       StepCompare(compares[txn.next_compare], work));
+      if (!outcome.has_value()) return false;
+      holds = *outcome;
     }
     AddEmptyResponses(txn, holds);
   }
@@ -173,11 +204,12 @@ void TxnReads::PreviewRead(const RangeRequest& request) {
 }
 
 std::unique_ptr<engine::RangeScan> TxnReads::Begin(const Read& read) const {
-  if (purpose_ == Purpose::kRange) {
+  if (purpose_ == Purpose::kRange && !overdue_) {
     return reader_->Scan(read.request, std::nullopt);
   }
   RangeRequest request = read.request;
   request.uncounted = purpose_ == Purpose::kPreview;
+  if (overdue_) request.limit = overdue_->Widen(request.limit);
   if (read.changes == 0) return reader_->Scan(request, reader_->revision());
   return reader_->Scan(request, reader_->revision() + 1,
                        read.changes == changes_ ? 0 : read.changes);
@@ -201,7 +233,8 @@ uint64_t TxnReads::response_bytes() const {
 }
 
 uint64_t TxnReads::memory_bytes() const {
-  return memory_bytes_ + (scan_ == nullptr ? 0 : scan_->memory_bytes());
+  return memory_bytes_ + (scan_ == nullptr ? 0 : scan_->memory_bytes()) +
+         (overdue_ ? overdue_->memory_bytes() : 0);
 }
 
 TxnResult TxnReads::Take() {

@@ -14,6 +14,7 @@
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
 #include "server/load/deferred_reads.h"
+#include "server/load/overdue_keys.h"
 
 namespace strata::server {
 
@@ -34,7 +35,10 @@ class TxnReads {
     kPreview,
   };
 
-  TxnReads(const engine::Store& store, TxnRequest request, Purpose purpose);
+  // With `hide_until`, the compares and the ranges that name no revision leave
+  // out the keys whose deadlines are not later. It is not for kPreview.
+  TxnReads(const engine::Store& store, TxnRequest request, Purpose purpose,
+           std::optional<Timestamp> hide_until = std::nullopt);
   // Completes the result of `request`, which has been applied. Each read sees
   // the store as it was at its place in the transaction.
   TxnReads(TxnRequest request, DeferredResult applied);
@@ -65,6 +69,10 @@ class TxnReads {
 
   // Evaluates compares until every branch on the path is chosen.
   StatusOr<bool> ChooseBranches(size_t* work);
+  // Returns whether `compare` holds, or nothing if `*work` is used up first.
+  StatusOr<std::optional<bool>> StepCompare(const Compare& compare,
+                                            size_t* work);
+  StatusOr<bool> StepRead(const Read& read, size_t* work);
   void AddEmptyResponses(const Branching& txn, bool succeeded);
   // Lists the reads on the path, in order.
   void Plan(const TxnRequest& txn, TxnResult* result);
@@ -77,11 +85,13 @@ class TxnReads {
   const TxnRequest request_;
   const std::optional<Purpose> purpose_;        // empty: it has been applied
   const engine::Store* const store_ = nullptr;  // unless it has been applied
+  const std::optional<Timestamp> hide_until_;
   std::shared_ptr<const engine::PinnedReader> reader_;
   TxnResult result_;
 
   std::deque<Branching> branching_;
   std::unique_ptr<engine::CompareScan> compare_;
+  std::optional<OverdueKeys> overdue_;  // of the current compare or read
 
   bool planned_ = false;
   // The first error of a put and of a range; etcd reports the former first.

@@ -193,6 +193,12 @@ bool Expirer::MayBeOverdue(DeadlineTime deadline) const {
   return deadline <= Cutoff() || deps_.clocks->HasJumped();
 }
 
+std::optional<Timestamp> Expirer::NowIfDue() const {
+  const DeadlineTime now = WallTime();
+  if (deps_.store->deadlines()->next() > now) return std::nullopt;
+  return now;
+}
+
 Status Expirer::FindLateKeys(const KeyRange& range, Waiter* waiter) const {
   ASSIGN_OR_RETURN(const RangeResult found,
                    deps_.store->Range({.range = range,

@@ -103,6 +103,11 @@ class Expirer {
   // Whether local and serializable reads must call it too. With other members
   // they may be stale, and must work without the network.
   bool HoldsLocalReads() const { return deps_.role() == Role::kAlone; }
+  // A standby cannot delete keys, so its reads of the present leave out those
+  // whose deadlines are not later than this. Empty if there is none to hide.
+  std::optional<Timestamp> HideUntil() const {
+    return deps_.standby ? NowIfDue() : std::nullopt;
+  }
   // Calls `done` once no key in `ranges` is later than kGrace, or with the
   // error of its delete; before this returns, or on the loop. It waits for all
   // due keys, because the caller may read others at the same revision. But if
@@ -133,6 +138,7 @@ class Expirer {
   engine::DeadlineTime WallTime(Duration ago = Duration::zero()) const;
   engine::DeadlineTime Cutoff() const { return WallTime(kGrace); }
   bool MayBeOverdue(engine::DeadlineTime deadline) const;
+  std::optional<Timestamp> NowIfDue() const;
   void Wait(const std::vector<KeyRange>& ranges, bool prefers_all, Done done);
   bool MayRead(const Waiter& waiter) const;
   Status FindLateKeys(const KeyRange& range, Waiter* waiter) const;

@@ -9,7 +9,6 @@ import signal
 import subprocess
 import sys
 import threading
-import time
 import unittest
 import urllib.request
 
@@ -155,23 +154,6 @@ class StandbyTest(unittest.TestCase):
         self.assertEqual(self.must(standby, "history", "a", "-w", "plain"), history)
         first = json.loads(history.splitlines()[1])["time"]
         self.assertEqual(self.must(standby, "get", "a", "--at", first), "a\n1\n")
-
-    def test_expires_keys_only_after_its_promotion(self):
-        primary = self.primary()
-        harness.wait_archived(primary)
-        earliest = time.monotonic() + 4
-        self.must(primary, "put", "a", "1", "--ttl=4s")
-        overdue = time.monotonic() + 5.5
-        harness.wait_archived(primary)
-        primary.kill()
-        if time.monotonic() > earliest:
-            self.skipTest("the test stalled, so the primary may have deleted the key")
-        standby = self.standby()
-        standby.wait("the put", lambda: revision(standby) == 2)
-        time.sleep(max(0, overdue - time.monotonic()))
-        self.assertEqual(self.must(standby, "get", "a"), "a\n1\n")
-        self.must(standby, "standby", "promote", "--force")
-        self.assertEqual(self.must(standby, "get", "a"), "")
 
     def test_follows_a_cluster_through_crashes_and_leader_changes(self):
         with cluster.Cluster([STRATAD] * 3, flags=self.archiving, level="3.6") as primary:
