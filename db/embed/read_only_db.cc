@@ -9,7 +9,6 @@
 #include <string_view>
 #include <tuple>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "base/host/threads.h"
@@ -28,7 +27,6 @@
 #include "engine/key_bounds.h"
 #include "engine/residence.h"
 #include "engine/stamp.h"
-#include "engine/store/compare.h"
 #include "engine/store/deadlines.h"
 #include "engine/store/lease_table.h"
 #include "engine/txn_writes.h"
@@ -42,46 +40,6 @@
 
 namespace strata::embed {
 namespace {
-
-StatusOr<bool> HoldsIn(const ReadView& view, const Compare& compare) {
-  const KeyBounds keys = KeyBounds::Of(compare.range);
-  if (keys.empty()) return engine::HoldsForNoKey(compare);
-  bool found = false;
-  Iterator records = view.NewIterator({.begin = keys.begin, .end = keys.end});
-  for (const KeyValue& kv : records) {
-    if (!engine::HoldsFor(compare, kv)) return false;
-    found = true;
-  }
-  RETURN_IF_ERROR(records.status());
-  return found || engine::HoldsForNoKey(compare);
-}
-
-// As ReadTxn, with `present` in place of the store's current revision.
-StatusOr<TxnResult> ReadTxnIn(const ReadView& present,
-                              const engine::Store& store,
-                              const TxnRequest& request) {
-  TxnResult result = {.revision = {}, .succeeded = true, .responses = {}};
-  for (const Compare& compare : request.compare) {
-    ASSIGN_OR_RETURN(result.succeeded, HoldsIn(present, compare));
-    if (!result.succeeded) break;
-  }
-  for (const Op& op : result.succeeded ? request.success : request.failure) {
-    if (const auto* const range = std::get_if<RangeRequest>(&op)) {
-      ASSIGN_OR_RETURN(RangeResult read, range->revision > Revision()
-                                             ? store.Range(*range)
-                                             : present.Range(*range));
-      OwnBytes(&read);
-      result.responses.emplace_back(std::move(read));
-      continue;
-    }
-    ASSIGN_OR_RETURN(
-        TxnResult nested,
-        ReadTxnIn(present, store, *std::get<std::unique_ptr<TxnRequest>>(op)));
-    result.responses.emplace_back(
-        std::make_unique<TxnResult>(std::move(nested)));
-  }
-  return result;
-}
 
 // Nothing deletes the keys that are overdue in a read-only store. A program's
 // reads of the present hide them, and the tools that inspect files show them.
@@ -164,9 +122,7 @@ class ReadOnlyDb final : public StoreDb<ReadOnlyDb> {
   // no key has a deadline.
   bool MayHide(HeldStore store, Revision revision) const {
     if (overdue_ == Overdue::kShown || revision > Revision()) return false;
-    // The accessor is not const, but next() only reads.
-    const engine::Deadlines* const deadlines =
-        const_cast<engine::Store&>(*store).deadlines();
+    const engine::Deadlines* const deadlines = store.read_only().deadlines();
     const engine::DeadlineTime next =
         deadlines != nullptr ? deadlines->next() : engine::kNoDeadline;
     return next != engine::kNoDeadline && next <= WallNow();
@@ -270,12 +226,9 @@ StatusOr<TxnResult> ReadOnlyDb::Txn(const TxnRequest& request) {
     return server::AnswerProbe(checked, max_txn_ops_,
                                DbOptions::kDefaultRequestBytes, nullptr);
   }
-  return ReadKeyless([&](HeldStore store) -> StatusOr<TxnResult> {
-    if (!MayHide(store, Revision())) return ReadTxn(*store, checked);
-    ASSIGN_OR_RETURN(const ReadView present, NewPresentView(store));
-    ASSIGN_OR_RETURN(TxnResult result, ReadTxnIn(present, *store, request));
-    result.revision = present.revision();
-    return result;
+  return ReadKeyless([&](HeldStore store) {
+    return MayHide(store, Revision()) ? ReadTxn(*store, checked, WallNow())
+                                      : ReadTxn(*store, checked);
   });
 }
 
@@ -383,9 +336,10 @@ std::unique_ptr<Db> NewReadOnlyDb(server::ReadOnlyOptions options,
 }
 
 StatusOr<TxnResult> ReadTxn(const engine::Store& store,
-                            const etcdserverpb::TxnRequest& request) {
+                            const etcdserverpb::TxnRequest& request,
+                            std::optional<Timestamp> hide_until) {
   server::TxnReads reads(store, server::FromProto(request),
-                         server::TxnReads::Purpose::kReadOnly);
+                         server::TxnReads::Purpose::kReadOnly, hide_until);
   RETURN_IF_ERROR(reads.Step(SIZE_MAX).status());
   TxnResult result = reads.Take();
   OwnBytes(&result);

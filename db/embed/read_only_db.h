@@ -2,6 +2,7 @@
 #define STRATA_DB_EMBED_READ_ONLY_DB_H_
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/status.h"
@@ -25,9 +26,10 @@ std::unique_ptr<Db> NewReadOnlyDb(server::ReadOnlyOptions options,
                                   std::shared_ptr<CurrentStore> current);
 
 // Runs a transaction that has passed CheckTxn, and has no write in either
-// branch. The result owns its bytes.
+// branch. The result owns its bytes. `hide_until` is as in server::TxnReads.
 StatusOr<TxnResult> ReadTxn(const engine::Store& store,
-                            const etcdserverpb::TxnRequest& request);
+                            const etcdserverpb::TxnRequest& request,
+                            std::optional<Timestamp> hide_until = std::nullopt);
 
 }  // namespace strata::embed
 

@@ -74,6 +74,7 @@ class ReadOnlyStore {
 
   // Results that point into the store must not outlive this object.
   const engine::Store& store() const { return *store_; }
+  const engine::Deadlines* deadlines() const { return store_->deadlines(); }
   engine::Store* mutable_store() { return store_.get(); }
   // Call after each read, when its bytes have been copied. If this fails, the
   // result must be discarded.
