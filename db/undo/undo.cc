@@ -42,9 +42,9 @@ class DbJob final : public Job {
  public:
   DbJob(Db* db, const UndoOptions& options) : db_(*db), options_(options) {}
 
-  StatusOr<UndoResult> Run(Revision to, Duration past_time) {
+  StatusOr<UndoResult> Run(Revision to, std::optional<Timestamp> time) {
     result_.to = to;
-    past_time_ = past_time;
+    time_ = time;
     RETURN_IF_ERROR(Plan());
     RETURN_IF_ERROR(CheckAtomic());
     if (options_.dry_run) return std::move(result_);
@@ -98,10 +98,11 @@ class DbJob final : public Job {
     ASSIGN_OR_RETURN(const ReadView present, db_.NewView());
     result_.from = present.revision();
     const KeyBounds keys = KeyBounds::Of(options_);
+    const Duration past_time = time_.value_or(Timestamp()).time_since_epoch();
     auto ranges = PlanChanges({.past = {&db_, result_.to},
                                .present = {&db_, result_.from},
                                .keep_new = options_.keep_new,
-                               .past_time = past_time_.count()},
+                               .past_time = past_time.count()},
                               {&keys, 1}, std::bind_front(&DbJob::Add, this));
     if (ranges.ok()) return Prepare(*std::move(ranges));
     const Status& error = ranges.status();
@@ -195,7 +196,19 @@ class DbJob final : public Job {
         std::to_string(result_.from.value()) + " to reverse it");
   }
 
+  // A time may select the empty store by mistake, as "10m" does in a store that
+  // is five minutes old. That is harmless only if the caller sees the plan.
+  Status CheckDelete() const {
+    if (!time_ || result_.to > Revision(1) || options_.dry_run ||
+        options_.confirm != nullptr)
+      return Status::Ok();
+    return InvalidArgumentError(
+        "that time is before the first write, so the undo would delete all "
+        "selected keys; if that is meant, undo to the revision 1");
+  }
+
   Status Add(Change change) {
+    if (change.action == Action::kDelete) RETURN_IF_ERROR(CheckDelete());
     bytes_ += sizeof(UndoChange) + sizeof(Details) + change.key.size() +
               change.value.size() +
               (change.current ? change.current->size() : 0);
@@ -217,7 +230,7 @@ class DbJob final : public Job {
 
   Db& db_;
   const UndoOptions& options_;
-  Duration past_time_{};
+  std::optional<Timestamp> time_;  // if that has selected the revision
   AtomicWrite write_{&db_};
   UndoResult result_;
   std::vector<Details> details_;  // one for each of result_.changes
@@ -252,14 +265,14 @@ StatusOr<UndoResult> Db::Undo(Revision to, const UndoOptions& options) try {
         "an undo needs a positive revision, or a time; to go back to before "
         "the store's first write, undo to revision 1");
   }
-  return undo::DbJob(this, options).Run(to, Duration::zero());
+  return undo::DbJob(this, options).Run(to, std::nullopt);
 } catch (const std::bad_alloc&) {
   return OutOfMemoryError(Code::kUnavailable);
 }
 
 StatusOr<UndoResult> Db::Undo(Timestamp to, const UndoOptions& options) try {
   ASSIGN_OR_RETURN(const Revision revision, RevisionAt(to));
-  return undo::DbJob(this, options).Run(revision, to.time_since_epoch());
+  return undo::DbJob(this, options).Run(revision, to);
 } catch (const std::bad_alloc&) {
   return OutOfMemoryError(Code::kUnavailable);
 }

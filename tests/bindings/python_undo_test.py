@@ -95,7 +95,9 @@ class UndoTest(stores.Case):
         with strata.open(self.folder / "db", read_only=True) as reader:
             self.assertEqual(reader.undo(1, dry_run=True).changes[0].before, b"")
             self.assertRaises(strata.FailedPreconditionError, reader.by("bob").undo, 1)
-        self.assertRaisesRegex(ValueError, "10m is before the first write.*revision 1", db.undo, "10m")
+        self.assertRaisesRegex(ValueError, "is before the first write.*revision 1", db.undo, "10m")
+        self.assertRaises(ValueError, db.undo, datetime.datetime.fromtimestamp(0, datetime.timezone.utc))
+        self.assertEqual((0, 0), (db.undo("10m", keep_new=True).written, db.undo("10m", prefix=b"none").written))
         self.assertEqual(db.undo("10m", dry_run=True).changes, db.undo(1, dry_run=True).changes)
         self.assertTrue(db.undo("10m", confirm=bool).written)
         db.close()

@@ -340,7 +340,7 @@ class Writing(Case):
         self.assertIn("Restored 2 keys", self.utl(*undo, "--prefix=a", "--yes", "--by=ann"))
         self.assertRegex(self.utl("history", "a", data, "--by=ann"), f"^5  {TIME}  - +by ann  changed  a\n$")
         self.assertIn("before the first write", self.utl("undo", data, "--all", "--to-time=1h", "--dry-run"))
-        self.assertEqual(json.loads(self.utl("undo", data, "--all", "--to-time=1h", "-y", "-w", "json"))["changes"],
+        self.assertEqual(json.loads(self.utl("undo", data, "--all", "--to=1", "-y", "-w", "json"))["changes"],
                          [{"action": "delete", "key": "YQ==", "outcome": "written"}])
         self.utl("put", "jobs/1", "", data)
         self.assertNotIn("Kubernetes", run(STRATAUTL, "db", "history", "jobs/1", data, "--by=bob").stderr)

@@ -40,7 +40,8 @@ class RevertTest(UndoCase):
         done = json.loads(program("revert --made-by bob --skip-conflicts --by di -y -w json", 7).splitlines()[0])
         self.assertEqual((done["revision"], done["reverted"], done["skipped"][0]["revision"]), (6, [3], 4))
         self.assertIn("Wrote revision 7", program("revert --made-by di -y"))
-        self.assertIn("Restored 1 key", program("undo b --to 1h -y"))
+        self.assertIn("before the first write", program("undo b --to 1h -y", 1))
+        self.assertIn("Restored 1 key", program("undo b --to 1 -y"))
 
     def test_stratactl(self) -> None:
         store = self.serve()

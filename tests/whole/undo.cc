@@ -90,7 +90,10 @@ void Workload::Undo() {
   Follow(scene_, intent);
   if (result.ok())
     return CheckUndone(*result, selection, to, moment.has_value());
-  if (may_be_partial) return;
+  const bool is_to_empty_store =
+      moment && to == Revision(1) &&
+      result.status().code() == Code::kInvalidArgument;
+  if (may_be_partial || is_to_empty_store) return;
   moment ? reader_.CheckRefusal(result.status(), selection, *moment)
          : reader_.CheckRefusal(result.status(), selection, to);
 }

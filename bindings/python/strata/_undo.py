@@ -110,25 +110,12 @@ def _byte_limit(max_bytes: Size) -> int:
     return limit
 
 
-def _refuse_time_before_first_write(db: "Db", to: Moment, time_us: int) -> None:
-    try:
-        is_before = db._revision_at(time_us) == 1 and db.revision() > 1
-    except errors.Error:  # the undo reports it, with its own remedy
-        return
-    if is_before:
-        raise errors.InvalidArgumentError(
-            f"{to} is before the first write, so the undo would delete all selected keys; if that is meant, undo to "
-            "the revision 1")
-
-
 def undo(db: "Db", to: int | Moment, keys: tuple[Bytes, Bytes | None, Bytes | None], flags: int, max_bytes: Size,
          confirm: Confirm | None) -> UndoResult:
     """`keys` are the prefix, the beginning and the end."""
     limit = _byte_limit(max_bytes)
     if is_moment(to):
         scan, time = Scan(*keys, 0, flags), ffi.new("int64_t*", past_microseconds(to, "to"))
-        if confirm is None and not flags & (lib.STRATA_DRY_RUN | lib.STRATA_KEEP_NEW):
-            _refuse_time_before_first_write(db, to, time[0])
     else:
         scan, time = Scan(*keys, to_int(to, "to"), flags), ffi.NULL
     # Once it has an exception, of `confirm` or of a signal handler, no answer counts.

@@ -234,10 +234,23 @@ class Session {
     return {};
   }
 
+  // As Db::Undo does, for a plan that nobody sees before it is applied.
+  Status CheckEmptyPast() const {
+    const PlanHeader& header = plan_->header();
+    if (!options_.yes || options_.dry_run || options_.resume ||
+        header.time.empty() || header.target != 1 ||
+        counts_.by_action[static_cast<size_t>(Action::kDelete)] == 0)
+      return Status::Ok();
+    return InvalidArgumentError(
+        "that time is before the first write, so the undo would delete all "
+        "selected keys; if that is meant, undo with --to 1");
+  }
+
   line::Outcome ShowAndApply() {
     atomic_.emplace(&cluster_, plan_->header().by);
     RETURN_IF_ERROR(LoadPlan());
     RETURN_IF_ERROR(CheckAtomic());
+    RETURN_IF_ERROR(CheckEmptyPast());
     const bool atomic = is_atomic() && counts_.writes > 0;
     // A plan that nobody confirms may be replaced, so it is shown at the end.
     const bool may_replan = atomic && options_.yes && !options_.dry_run &&
