@@ -101,6 +101,23 @@ class WithRunner {
   std::unique_ptr<Db> db_ GUARDED_BY(mutex_);
 };
 
+// Shares the transactions of its client, so that they take turns, and a write
+// past one of them is refused through either.
+class WithDb final : public api::GuardedDb<Db, WithRunner> {
+ public:
+  WithDb(Db* client, const std::weak_ptr<const void>& alive, api::Guard* guard,
+         CallOptions options)
+      : GuardedDb(alive, guard, options), client_(client), alive_(alive) {}
+
+ private:
+  Db* ForwardsTo(std::string* /*prefix*/) override {
+    return alive_.expired() ? this : client_;
+  }
+
+  Db* const client_;
+  const std::weak_ptr<const void> alive_;  // expires with the client
+};
+
 class GuardedClient final : public api::GuardedDb<Client> {
  public:
   GuardedClient(api::Guard::Options options,
@@ -114,7 +131,7 @@ class GuardedClient final : public api::GuardedDb<Client> {
   using GuardedDb::Put;
   void Put(const PutRequest& request, Done<PutResult> done,
            const CallOptions& options) override {
-    Begin(CallKind::kWrite, std::move(done), [&](Client& db, auto tracked) {
+    BeginChange(request, std::move(done), [&](Client& db, auto tracked) {
       db.Put(request, std::move(tracked), options);
     });
   }
@@ -129,14 +146,14 @@ class GuardedClient final : public api::GuardedDb<Client> {
   void DeleteRange(const DeleteRangeRequest& request,
                    Done<DeleteRangeResult> done,
                    const CallOptions& options) override {
-    Begin(CallKind::kWrite, std::move(done), [&](Client& db, auto tracked) {
+    BeginChange(request, std::move(done), [&](Client& db, auto tracked) {
       db.DeleteRange(request, std::move(tracked), options);
     });
   }
   using GuardedDb::Txn;
   void Txn(const TxnRequest& request, Done<TxnResult> done,
            const CallOptions& options) override {
-    Begin(CallKind::kWrite, std::move(done), [&](Client& db, auto tracked) {
+    BeginChange(request, std::move(done), [&](Client& db, auto tracked) {
       db.Txn(request, std::move(tracked), options);
     });
   }
@@ -160,8 +177,7 @@ class GuardedClient final : public api::GuardedDb<Client> {
   }
 
   std::unique_ptr<Db> With(const CallOptions& options) override {
-    return std::make_unique<api::GuardedDb<Db, WithRunner>>(alive_, guard(),
-                                                            options);
+    return std::make_unique<WithDb>(this, alive_, guard(), options);
   }
   StatusOr<std::vector<ClusterMember>> Members() const override {
     return ForwardRead([](Client& db) { return db.Members(); });
@@ -180,6 +196,14 @@ class GuardedClient final : public api::GuardedDb<Client> {
   }
 
  private:
+  template <typename Request, typename T, typename Start>
+  void BeginChange(const Request& request, Done<T> done, const Start& start) {
+    Status admitted = AdmitChange(request);
+    if (admitted.ok()) return Begin(CallKind::kWrite, std::move(done), start);
+    if (done == nullptr) return;
+    FaultDomain::RunCallback([&] { done(std::move(admitted)); }).IgnoreError();
+  }
+
   // `done` may destroy the client, on either thread, before this returns.
   template <typename T, typename Start>
   void Begin(CallKind kind, Done<T> done, const Start& start) const {

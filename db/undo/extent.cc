@@ -88,13 +88,15 @@ Status MeasureRevisions(Db* db, const RevertOptions& options,
   ASSIGN_OR_RETURN(const size_t recent,
                    CountRecent(*db, prefix + '\0', extents));
   const api::Unprefixed store = api::Unprefixed::Of(db);
+  // Without a prefix, stay with `db`: it may have a timeout of its own.
+  Db* const whole = store.prefix.empty() ? db : store.db;
   ChangesOptions all = {
       .by = options.made_by, .user = options.user, .keys_only = true};
   if (!prefix.empty() || !store.prefix.empty())
-    RETURN_IF_ERROR(MeasureEach(store.db, all, extents.first(recent)));
+    RETURN_IF_ERROR(MeasureEach(whole, all, extents.first(recent)));
   // Only a read with prev_kv sets WatchedChange::ends_revision.
   all.prev_kv = all.skip_gaps = true;
-  return MeasureEach(store.db, all, extents.subspan(recent));
+  return MeasureEach(whole, all, extents.subspan(recent));
 }
 
 }  // namespace strata::undo

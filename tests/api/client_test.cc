@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/wire.h"
+#include "strata/transaction.h"
 #include "tests/api/stores.h"
 
 // The calls that only a Client has, and a user with few permissions.
@@ -58,6 +59,49 @@ TEST_F(ClientTest, ClosingAWrapperClosesNothing) {
   EXPECT_EQ(local->Close(), Status::Ok());
   ASSERT_TRUE(client_->Put("a", "1").ok());
   EXPECT_EQ(Join(local->NewIterator()), "a=1");
+}
+
+TEST_F(ClientTest, AWrapperAndItsClientRefuseWritesPastEachOthersTransactions) {
+  const std::unique_ptr<Db> with = client_->With({});
+  const auto put_inside = [](Db* transacts, Db* writes) {
+    return Transact(
+               transacts,
+               [&](Transaction&) { return writes->Put("a", "1").status(); })
+        .status();
+  };
+  EXPECT_EQ(put_inside(client_, with.get()).reason(), Reason::kOwnWrite);
+  EXPECT_EQ(put_inside(with.get(), client_).reason(), Reason::kOwnWrite);
+  EXPECT_EQ(Join(with->NewIterator()), "");
+  const auto deliberate = [&](Transaction&) {
+    const OutsideTransaction outside;
+    return with->Put("a", "1").status();
+  };
+  EXPECT_EQ(Transact(client_, deliberate).status(), Status::Ok());
+}
+
+TEST_F(ClientTest, AnAsynchronousWritePastATransactionIsRefused) {
+  // Returns the status that the callback gets.
+  const auto await = [](const auto& start) {
+    const auto status = std::make_shared<std::promise<Status>>();
+    start([status](const auto& result) { status->set_value(result.status()); });
+    return status->get_future().get();
+  };
+  TxnRequest txn;
+  const auto put = [&](auto done) { client_->Put({.key = "a"}, done); };
+  const auto send = [&](auto done) { client_->Txn(txn, done); };
+  const auto erase = [&](auto done) {
+    client_->DeleteRange({.range = {.key = "a"}}, done);
+  };
+  const auto body = [&](Transaction&) {
+    EXPECT_EQ(await(send), Status::Ok());  // it has no write yet
+    txn.success.emplace_back(PutRequest{.key = "b"});
+    for (const Status& status : {await(put), await(send), await(erase)})
+      EXPECT_EQ(status.reason(), Reason::kOwnWrite);
+    const OutsideTransaction outside;
+    return await(put);
+  };
+  EXPECT_EQ(Transact(client_, body).status(), Status::Ok());
+  EXPECT_EQ(Join(client_->NewIterator()), "a=");
 }
 
 TEST_F(ClientTest, ACallbackMayNotBlock) {
