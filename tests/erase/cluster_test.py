@@ -116,6 +116,32 @@ class EraseTest(stores.Case):
         self.assertEqual([], find(self.folder / names[follower.id]))
         self.assertNotEqual([], find(self.folder / names[leader.id]))
 
+    def test_a_purge_fails_while_another_member_has_the_data(self):
+        leader, *others = stores.start_cluster(self.enterContext, self.folder)
+        leader.put(b"k", SECRET)
+        leader.delete(b"k")
+        self.assertRaisesRegex(strata.FailedPreconditionError, r"erase that member.*accept=\['member'\]",
+                               leader.purge, b"k")
+        self.assertEqual(["member"] * 2, [each.kind for each in leader.purge(b"k", accept=["member"]).remnants])
+        for member in others:
+            member.revision()  # catches up
+            member.erase_compacted()
+        self.assertEqual([], find(self.folder))
+
+    def test_a_purge_fails_while_files_or_a_log_have_the_data(self):
+        with strata.open(self.folder) as db:
+            db.put(b"k", SECRET)
+            (copy := self.folder / "member/snap/db.copy").write_bytes(SECRET)
+            self.assertRaises(strata.InvalidArgumentError, db.purge, b"k", accept="files")
+            self.assertRaisesRegex(strata.FailedPreconditionError, "db.copy", db.purge, b"k", accept=["log"])
+            self.assertEqual(["files"], [each.kind for each in db.purge(b"k", accept=["files"]).remnants])
+            copy.unlink()
+            self.assertEqual([], db.purge(b"k").remnants)
+        with server.Server(stores.STRATAD, flags=["--backend=mem"]) as member, strata.connect(member.endpoint) as db:
+            db.put(b"k", SECRET)
+            self.assertRaisesRegex(strata.FailedPreconditionError, '"mem" needs', db.purge, b"k")
+            self.assertEqual(["log"], [each.kind for each in db.purge(b"k", accept=["log"]).remnants])
+
     def test_a_shared_store(self):
         with strata.open(self.folder, shared=True) as writer, strata.open(self.folder, shared=True) as db:
             write_and_compact(db)

@@ -226,7 +226,8 @@ class Db(_core.Db, Reader):
     def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: Size = 0) -> int:
         """Puts a dict, pairs or an iterator's records in bounded memory, syncs once, and returns the revision.
 
-        It is not atomic: an error says how many pairs were written. A limit of 0 is the default.
+        It is not atomic: an error says how many pairs were written. A limit of 0 is the default. The revision is one
+        at which the store has all pairs, and not one to revert.
         """
         loader = self._new_loader(batch_puts, batch_bytes)
         with loader.reporting():
@@ -424,14 +425,15 @@ class Db(_core.Db, Reader):
 
     def purge(self, key: Bytes | None = None, *, prefix: Bytes | None = None, keys: Iterable[Bytes] | None = None,
               prefixes: Iterable[Bytes] | None = None,
-              progress: Callable[[EraseProgress], object] | None = None) -> EraseResult:
+              progress: Callable[[EraseProgress], object] | None = None, accept: Iterable[str] = ()) -> EraseResult:
         """Forgets the past versions of a key, a prefix, or up to 1,000 of them, and then works like erase_compacted().
 
         Current values and the history of other keys stay, but watches see a compaction. After an error, call it again.
-        Raises FailedPreconditionError if a reader, such as an open iterator, keeps the bytes in the store's files.
+        Raises FailedPreconditionError if the bytes stay on a disk, for example because of an open iterator. That does
+        not apply to the archive, to PostgreSQL, or to the kinds of Remnant in `accept`: "member", "files" and "log".
         An empty prefix is refused, except on a prefixed() Db.
         """
-        return purge(self._handle, key, prefix, keys, prefixes, progress)
+        return purge(self._handle, key, prefix, keys, prefixes, progress, accept)
 
     def purged_revision(self) -> int:
         """No purge has removed a later change. Without skip_gaps, changes() and diff() cannot continue before it."""

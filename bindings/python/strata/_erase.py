@@ -1,7 +1,6 @@
 """Db.erase_compacted and Db.purge: their progress and their result."""
 import dataclasses
 import datetime
-import warnings
 from collections.abc import Callable, Iterable
 from typing import Any
 
@@ -75,20 +74,28 @@ def erase(progress: Callable[[EraseProgress], object] | None, function: Any, *ar
                        bool(c.exact))
 
 
-def _check_erased(result: EraseResult) -> None:
-    """Raises for what the same call would erase later, and warns of the places that it may never reach."""
-    obstacles = [each.description for each in result.remnants if each.kind == "reader"]
+# The remnants that fail a purge, unless the caller accepts them: some programs cannot be rid of them.
+_ACCEPTABLE = frozenset({"member", "files", "log"})
+
+
+def _check_erased(result: EraseResult, accepted: frozenset[str]) -> None:
+    """The archive and a plug-in's log pass, because they forget by themselves, in the time that was chosen for them."""
+    left = [each for each in result.remnants if each.kind not in {"archive", "replication", *accepted}]
+    obstacles = [f"{each.member}: {each.description}" if each.member else each.description for each in left]
     if result.keeps_deleted_keys:
         obstacles.append("the names of the last deleted keys stay while the store is full; free space, and purge again")
+    if kinds := sorted(_ACCEPTABLE.intersection(each.kind for each in left)):
+        obstacles.append(f"if you see to such places yourself, pass accept={kinds}")
     if obstacles:
         raise errors.FailedPreconditionError("the purged data can no longer be read, but is still on the disk: "
                                              + "; ".join(obstacles))
-    if places := [each.description for each in result.remnants if each.kind not in ("archive", "replication")]:
-        warnings.warn("purged data is still on the disk: " + "; ".join(places), RuntimeWarning, stacklevel=4)
 
 
 def purge(handle: Any, key: Bytes | None, prefix: Bytes | None, keys: Iterable[Bytes] | None,
-          prefixes: Iterable[Bytes] | None, progress: Callable[[EraseProgress], object] | None) -> EraseResult:
+          prefixes: Iterable[Bytes] | None, progress: Callable[[EraseProgress], object] | None,
+          accept: Iterable[str]) -> EraseResult:
+    if not (accepted := frozenset(accept)) <= _ACCEPTABLE:
+        raise errors.InvalidArgumentError(f"accept must be a list of some of {sorted(_ACCEPTABLE)}")
     if (key is not None) + (prefix is not None) + (keys is not None or prefixes is not None) != 1:
         raise TypeError("pass either a key, or prefix=, or keys= and prefixes=")
     exact, starts = c_bytes_list(keys, "keys"), c_bytes_list(prefixes, "prefixes")
@@ -100,5 +107,5 @@ def purge(handle: Any, key: Bytes | None, prefix: Bytes | None, keys: Iterable[B
         result = erase(progress, lib.strata_purge_many, handle, exact, len(exact), starts, len(starts))
     else:
         return EraseResult(0, False, [], exact=True)
-    _check_erased(result)
+    _check_erased(result, accepted)
     return result
