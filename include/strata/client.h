@@ -64,6 +64,7 @@ class Client : public Db {
   // thread, possibly before that call returns. It must not block: a blocking
   // call made from it returns FailedPrecondition. If null, the result is
   // dropped. An exception from it, or from a watch's `on_ready`, is ignored.
+  // A call that is refused before it starts calls it on the caller's thread.
   template <typename T>
   using Done = std::function<void(StatusOr<T>)>;
 

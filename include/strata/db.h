@@ -239,8 +239,8 @@ class Db {
   // ordinary delete removes the key then, or after the next Open. A write, or a
   // read of the current revision, that would meet a key more than a second late
   // waits for that delete, and returns its error if it fails. A read-only
-  // store hides it. A standby, and a local or serializable read of a replicated
-  // store, show the key until a writer has deleted it.
+  // store and a standby hide it. A local or serializable read of a replicated
+  // store shows the key until a writer has deleted it.
   //
   // Such a put fails with Reason::kDeadlinesUnsupported, and has no effect, if
   // a member is etcd or Strata 1.0, or if a Client talks to one.
@@ -420,6 +420,9 @@ class Db {
   // keys; after too many conflicts it writes nothing. A larger one skips the
   // keys that change meanwhile, and after an error some keys may be restored:
   // repeat it with the same revision. Either way, check UndoResult::complete.
+  //
+  // A time before the first write is InvalidArgument if the undo would delete
+  // keys, unless it has `confirm` or `dry_run`.
   StatusOr<UndoResult> Undo(Revision to, const UndoOptions& options = {});
   StatusOr<UndoResult> Undo(Timestamp to, const UndoOptions& options = {});
 
