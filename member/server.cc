@@ -151,10 +151,10 @@ Status ForceAndSkipRevisions(const ArchiveOptions& archive,
   RETURN_IF_ERROR(forced->Stop());
   forced.reset();
   node->force_new_cluster = node->recovering = false;
-  // A member that has never had a peer has every write.
-  if (membership.removed.empty()) return Status::Ok();
   const Revision used =
       OwnArchive(archive, world.env, world.logger).HighestRevision();
+  // A member that has never had a peer has every write, unless it is a copy.
+  if (membership.removed.empty() && used <= last) return Status::Ok();
   const Revision next = server::RevisionBeyond(std::max(last, used));
   world.background = nullptr;
   RETURN_IF_ERROR(server::SkipRevisions(*node, world, membership, next));

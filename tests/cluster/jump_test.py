@@ -135,6 +135,18 @@ class RecoveryTest(Case):
                      survivor.log_tail)
         self.assertEqual((self.revision(survivor), self.value(survivor)), (2 * JUMP, "kept"))
 
+    def test_a_forced_copy_of_a_sole_member_jumps_if_the_archive_is_ahead(self) -> None:
+        member = self.started("sole", *self.archiving)
+        self.archived(member)
+        member.stop()
+        shutil.copytree(self.root / "sole", self.root / "copy")
+        member.flags = [*member.flags, "--force-new-cluster"]
+        member.start(PATIENCE_S)
+        self.assertLess(self.revision(member), JUMP)
+        self.archived(member)
+        member.stop()
+        self.assertEqual(self.revision(self.started("copy", *member.flags)), JUMP)
+
     def test_a_missing_archive_does_not_block_a_recovery(self) -> None:
         survivor = self.survivor()
         shutil.rmtree(self.root / "archive")
