@@ -72,9 +72,4 @@ class Arena {
 
 }  // namespace strata::engine
 
-// The names under which strata.h offers these to existing programs.
-namespace strata {
-using engine::Arena;
-}  // namespace strata
-
 #endif  // STRATA_ENGINE_ARENA_H_

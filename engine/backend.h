@@ -233,19 +233,4 @@ class Backend {
 
 }  // namespace strata::engine
 
-// The names under which strata.h offers these to existing programs.
-namespace strata {
-using engine::Backend;
-using engine::BackendSizes;
-using engine::Batch;
-using engine::CheckBatch;
-using engine::kMaxBackendKeyBytes;
-using engine::kMaxBackendValueBytes;
-using engine::kTableCount;
-using engine::ScrubProgress;
-using engine::Table;
-using engine::TableName;
-using engine::View;
-}  // namespace strata
-
 #endif  // STRATA_ENGINE_BACKEND_H_

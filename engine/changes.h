@@ -50,12 +50,4 @@ struct ChangeList {
 
 }  // namespace strata::engine
 
-// The names under which strata.h offers these to existing programs.
-namespace strata {
-using engine::Change;
-using engine::ChangeList;
-using engine::ChangeRequest;
-using engine::KeyChange;
-}  // namespace strata
-
 #endif  // STRATA_ENGINE_CHANGES_H_

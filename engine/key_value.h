@@ -88,16 +88,4 @@ bool SplitAtValue(std::string_view bytes, std::string_view* before,
 
 }  // namespace strata::engine
 
-// The names under which strata.h offers these to existing programs.
-namespace strata {
-using engine::ChangeId;
-using engine::DecodeKey;
-using engine::DecodeKeyValue;
-using engine::EncodeKeyValue;
-using engine::KeyValueSize;
-using engine::ParseRevisionKey;
-using engine::RevisionKey;
-using engine::SplitAtValue;
-}  // namespace strata
-
 #endif  // STRATA_ENGINE_KEY_VALUE_H_

@@ -15,9 +15,4 @@ struct HashKvResult {
 
 }  // namespace strata::engine
 
-// The names under which strata.h offers these to existing programs.
-namespace strata {
-using engine::HashKvResult;
-}  // namespace strata
-
 #endif  // STRATA_ENGINE_REQUESTS_H_

@@ -17,9 +17,4 @@ struct ScrubStats {
 
 }  // namespace strata::engine
 
-// The names under which strata.h offers these to existing programs.
-namespace strata {
-using engine::ScrubStats;
-}  // namespace strata
-
 #endif  // STRATA_ENGINE_SCRUB_H_

@@ -17,9 +17,4 @@ struct OldReader {
 
 }  // namespace strata::engine
 
-// The names under which strata.h offers these to existing programs.
-namespace strata {
-using engine::OldReader;
-}  // namespace strata
-
 #endif  // STRATA_ENGINE_SHRINK_H_

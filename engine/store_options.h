@@ -45,8 +45,6 @@ struct IndexFileOptions {
   // A range that needs a damaged part of the index waits for the rebuild if the
   // backend has at most this many bytes. Otherwise it fails with Unavailable.
   uint64_t rebuild_wait_bytes = UINT64_MAX;
-  // Ignored; kept for existing programs.
-  std::shared_ptr<const IndexFile> opened = nullptr;
   // Close merges the recent files, and includes the new changes if there are at
   // least a fiftieth of `changes`. It also works briefly on a compaction that
   // is unfinished.
@@ -110,11 +108,5 @@ struct StoreOptions {
 };
 
 }  // namespace strata::engine
-
-// The names under which strata.h offers these to existing programs.
-namespace strata {
-using engine::IndexFileOptions;
-using engine::StoreOptions;
-}  // namespace strata
 
 #endif  // STRATA_ENGINE_STORE_OPTIONS_H_

@@ -43,10 +43,4 @@ struct HashResult {
 
 }  // namespace strata::engine
 
-// The names under which strata.h offers these to existing programs.
-namespace strata {
-using engine::HashResult;
-using engine::StoreStats;
-}  // namespace strata
-
 #endif  // STRATA_ENGINE_STORE_STATS_H_

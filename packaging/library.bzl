@@ -21,14 +21,7 @@ def _installed_library_impl(ctx):
         for name in names.split(" ")
         for file in _objects(target, with_deps)
     }
-    roots = [
-        header
-        for dep in ctx.attr.deps
-        for header in dep[CcInfo].compilation_context.direct_public_headers
-        if header.is_source
-    ]
-    headers = [file for file in info.compilation_context.headers.to_list() if file.is_source]
-    roots += [file for file in headers if file.path.startswith("include/strata/")]
+    headers = [file for file in info.compilation_context.headers.to_list() if file.path.startswith("include/strata/")]
     folder = ctx.actions.declare_directory(ctx.label.name)
     arguments = ctx.actions.args()
     arguments.add(folder.path)
@@ -36,7 +29,7 @@ def _installed_library_impl(ctx):
         arguments.add(file, format = "--object=%s:" + archive)
     for target, place in ctx.attr.copies.items():
         arguments.add_all(target.files, format_each = "--copy=%s:" + place)
-    arguments.add_all(roots)
+    arguments.add_all(headers)
     arguments.use_param_file("@%s")
     arguments.set_param_file_format("multiline")
     ctx.actions.run(
@@ -50,7 +43,7 @@ def _installed_library_impl(ctx):
     return [DefaultInfo(files = depset([folder]), runfiles = ctx.runfiles([folder]))]
 
 installed_library = rule(
-    doc = """A folder with the archives, and include/ with the headers of `deps`.""",
+    doc = """A folder with the archives, and include/ with the public headers of `deps`.""",
     implementation = _installed_library_impl,
     attrs = {
         "alone": attr.label_keyed_string_dict(providers = [CcInfo], doc = "Like `archives`, without dependencies."),

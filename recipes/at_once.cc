@@ -4,7 +4,7 @@
 
 #include "db/author.h"
 #include "strata/transaction.h"
-#include "strata_client.h"
+#include "strata/client.h"
 
 namespace strata {
 

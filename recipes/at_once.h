@@ -4,7 +4,7 @@
 #include <functional>
 #include <memory>
 
-#include "strata.h"
+#include "strata/db.h"
 
 // Calls that are asynchronous if the store supports it. An embedded store
 // executes them synchronously, and calls `done` before they return. A client

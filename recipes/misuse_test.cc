@@ -6,11 +6,12 @@
 #include <memory>
 #include <string>
 
-#include "recipes/election.h"
-#include "recipes/lock.h"
-#include "recipes/pieces.h"
-#include "recipes/prefixed.h"
-#include "recipes/txn.h"
+#include "base/env.h"
+#include "strata/election.h"
+#include "strata/lock.h"
+#include "strata/pieces.h"
+#include "strata/prefixed.h"
+#include "strata/txn.h"
 
 // The recipes with invalid arguments, and on an embedded store that is closed.
 namespace strata {

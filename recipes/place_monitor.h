@@ -9,7 +9,7 @@
 
 #include "db/lock_queue.h"
 #include "recipes/session_core.h"
-#include "recipes/txn.h"
+#include "strata/txn.h"
 
 namespace strata {
 

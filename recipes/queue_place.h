@@ -8,9 +8,9 @@
 #include <string_view>
 
 #include "db/lock_queue.h"
-#include "recipes/session.h"
+#include "strata/session.h"
 #include "recipes/session_core.h"
-#include "recipes/txn.h"
+#include "strata/txn.h"
 
 namespace strata {
 

@@ -48,7 +48,7 @@ TEST_F(DamageTest, AdviceFindsAFaultyRowOnAnIntactPage) {
   engine::Batch batch;
   batch.Put(engine::Table::kKept, "v", "not a block of versions");
   CHECK_OK(
-      OpenBtreeBackend(&env_, kDb, {.initial_mmap_bytes = 0}, Logger::Null())
+      engine::OpenBtreeBackend(&env_, kDb, {.initial_mmap_bytes = 0}, Logger::Null())
           .value()
           ->Write(batch));
   EXPECT_EQ(RunLine(&env_, {"db", "check", kDb}).code, 1);

@@ -12,7 +12,7 @@
 
 #include "base/testing/fake_env.h"
 #include "snapshot/db_snapshot.h"
-#include "strata.h"
+#include "strata/db.h"
 
 // Closing an embedded store while it is in use.
 namespace strata::embed {

@@ -7,7 +7,7 @@
 #include "engine/backends/btree_backend.h"
 #include "proto/auth.pb.h"
 #include "snapshot/db_snapshot.h"
-#include "strata.h"
+#include "strata/db.h"
 
 namespace strata::embed {
 namespace {

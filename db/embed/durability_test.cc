@@ -5,7 +5,7 @@
 #include <thread>
 
 #include "base/testing/fake_env.h"
-#include "strata.h"
+#include "strata/db.h"
 #include "strata/storage_options.h"
 
 // Tests each mode's guarantees against a power loss, in which a seed decides

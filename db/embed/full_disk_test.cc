@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/testing/fake_env.h"
-#include "strata.h"
+#include "strata/db.h"
 
 // An embedded store, with its default sizes, on a disk that it fills.
 namespace strata::embed {

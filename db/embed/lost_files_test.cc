@@ -10,7 +10,7 @@
 #include <string>
 
 #include "base/env.h"
-#include "strata.h"
+#include "strata/db.h"
 #include "tests/harness/eventually.h"
 
 namespace strata::embed {

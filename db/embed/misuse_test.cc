@@ -13,7 +13,7 @@
 
 #include "engine/backends/btree_backend.h"
 #include "proto/rpc.pb.h"
-#include "strata.h"
+#include "strata/db.h"
 
 // An embedded store at its limits, and with invalid or extreme arguments.
 namespace strata::embed {

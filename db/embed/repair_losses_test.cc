@@ -113,8 +113,8 @@ TEST_F(RepairLossesTest, ASavedPutDoesNotOutliveItsLostDelete) {
   CopyToOld(db.get());
   engine::Batch unerased;
   unerased.Put(engine::Table::kKey,
-               RevisionKey({put, 0}, /*tombstone=*/false).view(),
-               EncodeKeyValue({"conf", put, put, 1, "first value"}));
+               engine::RevisionKey({put, 0}, /*tombstone=*/false).view(),
+               engine::EncodeKeyValue({"conf", put, put, 1, "first value"}));
   WriteRows(kOldFile, unerased);
   WipePagesWith("order/1100");
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/testing/fake_env.h"
-#include "strata.h"
+#include "strata/db.h"
 
 // Tests writers that outpace the database's disk.
 namespace strata::embed {

@@ -89,16 +89,4 @@ StatusOr<uint64_t> CopyToBackend(Env* env, const View& rows,
 
 }  // namespace strata::engine
 
-// The names under which strata.h offers these to existing programs.
-namespace strata {
-using engine::BackendName;
-using engine::BackendOptions;
-using engine::BackendPath;
-using engine::ConvertBackend;
-using engine::ConvertOptions;
-using engine::ConvertResult;
-using engine::FindBackend;
-using engine::OpenBackend;
-}  // namespace strata
-
 #endif  // STRATA_ENGINE_BACKENDS_BACKEND_DIR_H_

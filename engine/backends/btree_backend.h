@@ -37,9 +37,4 @@ Status ReplaceBtreeFile(Env* env, const std::string& from,
 
 }  // namespace strata::engine
 
-// The names under which strata.h offers these to existing programs.
-namespace strata {
-using engine::OpenBtreeBackend;
-}  // namespace strata
-
 #endif  // STRATA_ENGINE_BACKENDS_BTREE_BACKEND_H_

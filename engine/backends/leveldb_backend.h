@@ -60,10 +60,4 @@ bool LeveldbExists(Env* env, const std::string& directory);
 
 }  // namespace strata::engine
 
-// The names under which strata.h offers these to existing programs.
-namespace strata {
-using engine::LeveldbExists;
-using engine::OpenLeveldbBackend;
-}  // namespace strata
-
 #endif  // STRATA_ENGINE_BACKENDS_LEVELDB_BACKEND_H_

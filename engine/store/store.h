@@ -256,10 +256,4 @@ class Store {
 
 }  // namespace strata::engine
 
-// The names under which strata.h offers these to existing programs.
-namespace strata {
-using engine::Store;
-using engine::StoreImage;
-}  // namespace strata
-
 #endif  // STRATA_ENGINE_STORE_STORE_H_

@@ -76,9 +76,4 @@ class WatchEvent {
 
 }  // namespace strata::engine
 
-// The names under which strata.h offers these to existing programs.
-namespace strata {
-using engine::WatchEvent;
-}  // namespace strata
-
 #endif  // STRATA_ENGINE_WATCH_EVENT_H_

@@ -200,20 +200,4 @@ class WatchHub {
 
 }  // namespace strata::engine
 
-// The names under which strata.h offers these to existing programs.
-namespace strata {
-using engine::DropEvents;
-using engine::EventList;
-using engine::EventRun;
-using engine::kSmallestKey;
-using engine::SharedResponse;
-using engine::WatchCounters;
-using engine::WatchedRange;
-using engine::WatchHub;
-using engine::WatchHubOptions;
-using engine::WatchOutlet;
-using engine::WatchResponse;
-using engine::WatchStream;
-}  // namespace strata
-
 #endif  // STRATA_ENGINE_WATCH_WATCH_HUB_H_

@@ -12,7 +12,7 @@
 #include "strata/types.h"
 
 // The conformance kit: checks a plug-in against <strata/replication.h>. It is
-// part of the library `strata` (Bazel: //kit), and needs no test framework.
+// part of the library `strata`, and needs no test framework.
 // docs/replication.md lists the rules.
 namespace strata {
 

@@ -15,8 +15,6 @@ function(_strata_target name archive)
     IMPORTED_LOCATION "${_strata_prefix}/lib/lib${archive}.a"
     INTERFACE_COMPILE_FEATURES cxx_std_20
     INTERFACE_INCLUDE_DIRECTORIES "${_strata_prefix}/include"
-    # The older headers (strata.h, base/status.h) are searched after the program's own.
-    INTERFACE_COMPILE_OPTIONS "-idirafter${_strata_prefix}/include/strata"
     INTERFACE_LINK_LIBRARIES "${ARGN}")
 endfunction()
 

@@ -11,10 +11,10 @@ import collect
 from build_files import Rule, Workspace
 
 # The targets of StrataConfig.cmake.
-EMBEDDED = ["//:strata", "//recipes", "//kit"]
+EMBEDDED = ["//:strata", "//recipes"]
 LIBRARIES = {
     "strata": EMBEDDED,
-    "client": ["//:strata_client", "//:version", "//recipes"],
+    "client": ["//:strata_client", "//recipes"],
     "member": [*EMBEDDED, "//:strata_member"],
     "postgres": [*EMBEDDED, "//plugins/postgres"],
     "raft": ["//:strata_raft"],
@@ -22,8 +22,6 @@ LIBRARIES = {
     "c": ["//bindings/c"],
 }
 SYSTEM = "//third_party/system:"
-# It depends on the engine only for the headers that strata.h includes. A client must not need LevelDB.
-OLDER_HEADERS = "//:db"
 SOURCE_COMMIT = "//base:source_commit_gen"
 
 
@@ -54,7 +52,7 @@ class Translator:
         found = list(roots)
         for rule in found:
             for label in rule.labels("deps"):
-                if label != OLDER_HEADERS and not label.startswith(SYSTEM) and self.workspace.rule(label) not in found:
+                if not label.startswith(SYSTEM) and self.workspace.rule(label) not in found:
                     found.append(self.workspace.rule(label))
         return found
 
@@ -113,10 +111,8 @@ class Translator:
 
     def write(self) -> None:
         self.libraries()
-        older = [file for roots in LIBRARIES.values() for label in roots
-                 for file in self.workspace.rule(label).files("hdrs")]
-        headers = collect.write_headers(self.folder / "include/strata",
-                                        older + sorted(map(str, pathlib.Path("include/strata").glob("*.h"))))
+        headers = sorted(pathlib.Path("include/strata").glob("*.h"))
+        collect.write_headers(self.folder / "include/strata", headers)
         # CMake runs this script again when one of its inputs changes.
         packages = self.workspace.packages.values()
         self.call("set_property", "DIRECTORY", "APPEND", "PROPERTY", "CMAKE_CONFIGURE_DEPENDS", *headers,

@@ -108,8 +108,6 @@ function(_strata_library name)
   else()
     add_library(${target} STATIC EXCLUDE_FROM_ALL ${arg_OBJECTS})
     target_compile_features(${target} INTERFACE cxx_std_20)  # enough for the headers
-    # The older headers (strata.h, base/status.h) are searched after the program's own.
-    target_compile_options(${target} INTERFACE "-idirafter${PROJECT_BINARY_DIR}/include/strata")
   endif()
   target_include_directories(${target} SYSTEM INTERFACE "${PROJECT_BINARY_DIR}/include")
   list(TRANSFORM arg_NEEDS PREPEND strata_system_)

@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "strata.h"
+#include "strata/db.h"
 
 namespace strata {
 

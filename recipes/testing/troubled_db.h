@@ -11,7 +11,7 @@
 #include "base/mutex.h"
 #include "base/random.h"
 #include "recipes/at_once.h"
-#include "strata.h"
+#include "strata/db.h"
 
 namespace strata {
 

@@ -25,7 +25,7 @@ bool HasValidItems(const btree::Page& page, const btree::PageRef& ref) {
   for (int i = 0; i < page.count(); ++i) {
     btree::Item item;
     if (!page.Get(i, &item) || item.key <= last || item.key < ref.low ||
-        item.key.size() > kMaxBackendKeyBytes) {
+        item.key.size() > engine::kMaxBackendKeyBytes) {
       return false;
     }
     last = item.key;

@@ -11,7 +11,7 @@ namespace strata::server::repair {
 namespace {
 
 void ReadMetaRow(const btree::Item& row, FileState* state) {
-  ChangeId id;
+  engine::ChangeId id;
   bool tombstone = false;
   if (row.key == engine::meta::kConsistentIndex &&
       row.value.size() == sizeof(uint64_t)) {
@@ -20,16 +20,16 @@ void ReadMetaRow(const btree::Item& row, FileState* state) {
     state->index_manifest = row.value;
   } else if ((row.key == engine::meta::kScheduledCompact ||
               row.key == engine::meta::kFinishedCompact) &&
-             ParseRevisionKey(row.value, &id, &tombstone)) {
+             engine::ParseRevisionKey(row.value, &id, &tombstone)) {
     state->compacted = std::max(state->compacted, id.main);
   }
 }
 
 }  // namespace
 
-std::optional<Table> TableNamed(std::string_view name) {
-  for (int i = 0; i < kTableCount; ++i) {
-    if (TableName(static_cast<Table>(i)) == name) return static_cast<Table>(i);
+std::optional<engine::Table> TableNamed(std::string_view name) {
+  for (int i = 0; i < engine::kTableCount; ++i) {
+    if (engine::TableName(static_cast<engine::Table>(i)) == name) return static_cast<engine::Table>(i);
   }
   return std::nullopt;
 }
@@ -51,7 +51,7 @@ StatusOr<FileState> FileState::Read(const DamagedFile& file,
   ASSIGN_OR_RETURN(auto names,
                    file.Walk(btree::Bucket::AtRoot(root.id, root.link),
                              "checking", add_bucket));
-  const btree::Bucket meta = state.BucketOf(TableName(Table::kMeta));
+  const btree::Bucket meta = state.BucketOf(engine::TableName(engine::Table::kMeta));
   ASSIGN_OR_RETURN(const auto rows,
                    file.Walk(meta, "checking", [&](const btree::Item& row) {
                      ReadMetaRow(row, &state);
@@ -64,8 +64,8 @@ StatusOr<FileState> FileState::Read(const DamagedFile& file,
       origin == Origin::kSearch && last < last_bucket) {
     names.gaps.push_back({.low = last + '\0'});
   }
-  for (int i = 0; i < kTableCount; ++i) {
-    if (IsInGap(names.gaps, TableName(static_cast<Table>(i))))
+  for (int i = 0; i < engine::kTableCount; ++i) {
+    if (IsInGap(names.gaps, engine::TableName(static_cast<engine::Table>(i))))
       state.gaps[i].emplace_back();
   }
   state.lacks_dictionaries = IsInGap(names.gaps, btree::kDictionaryBucket);
@@ -85,7 +85,7 @@ Status FileState::Check(const DamagedFile& file) {
     ASSIGN_OR_RETURN(auto walked, file.Walk(bucket, "checking", nullptr));
     pages += walked.pages;
     faults.insert(faults.end(), walked.faults.begin(), walked.faults.end());
-    if (const std::optional<Table> table = TableNamed(name)) {
+    if (const std::optional<engine::Table> table = TableNamed(name)) {
       gaps[static_cast<int>(*table)] = std::move(walked.gaps);
     } else if (name == btree::kDictionaryBucket) {
       lacks_dictionaries = !walked.gaps.empty();

@@ -21,8 +21,8 @@ void NoteFault(const Status& fault, std::vector<std::string>* faults) {
 }
 
 bool Findings::lost_auth_rows() const {
-  return LostRowsOf(Table::kAuth) || LostRowsOf(Table::kAuthUsers) ||
-         LostRowsOf(Table::kAuthRoles);
+  return LostRowsOf(engine::Table::kAuth) || LostRowsOf(engine::Table::kAuthUsers) ||
+         LostRowsOf(engine::Table::kAuthRoles);
 }
 
 bool Findings::lost_history() const {
@@ -117,9 +117,9 @@ RepairReport Findings::Report() const {
   RepairReport report = report_;
   std::ranges::stable_sort(report.lost_versions, {},
                            &RepairReport::Key::revision);
-  for (int i = 0; i < kTableCount; ++i) {
+  for (int i = 0; i < engine::kTableCount; ++i) {
     if (!tables_[i]) continue;
-    report.incomplete_tables.emplace_back(TableName(static_cast<Table>(i)));
+    report.incomplete_tables.emplace_back(engine::TableName(static_cast<engine::Table>(i)));
   }
   if (!report.uncertain_revisions.empty()) {
     report.warnings.emplace_back(

@@ -14,14 +14,14 @@ namespace {
 
 StatusOr<snapshot::Membership> MembersOf(const DamagedFile& file,
                                          const FileState& state) {
-  return StoredMembership([&](Table table) -> StatusOr<TableRows> {
+  return StoredMembership([&](engine::Table table) -> StatusOr<TableRows> {
     TableRows rows;
     const auto add = [&rows](const btree::Item& row) {
       rows.emplace_back(row.key, row.value);
       return Status::Ok();
     };
     RETURN_IF_ERROR(
-        file.Walk(state.BucketOf(TableName(table)), "checking", add).status());
+        file.Walk(state.BucketOf(engine::TableName(table)), "checking", add).status());
     return rows;
   });
 }

@@ -116,7 +116,7 @@ class JournalRewriter {
  private:
   using JournalBlock = keep::Block<keep::JournalEntry>;
 
-  static ChangeId After(ChangeId id) { return {id.main, id.sub + 1}; }
+  static engine::ChangeId After(engine::ChangeId id) { return {id.main, id.sub + 1}; }
 
   Status Edit(const std::function<Status(keep::Editor&)>& edit) {
     return CommitEdit(kept_, kept_.view(), &progress_, &attempt_->draft, edit);
@@ -134,7 +134,7 @@ class JournalRewriter {
         });
   }
 
-  bool IsLost(std::string_view key, ChangeId id) const {
+  bool IsLost(std::string_view key, engine::ChangeId id) const {
     return id.main <= progress_.saved && !Overlaps(listed_, id, id) &&
            id.main > kept_.FloorOf(key);
   }
@@ -142,7 +142,7 @@ class JournalRewriter {
   // Rebuilds the journal's entry for one change, if that entry is lost. The new
   // entry does not say whether the change was the last of its revision, because
   // only the lost block recorded that.
-  void Add(std::string_view key, ChangeId id, const engine::Stamp& stamp,
+  void Add(std::string_view key, engine::ChangeId id, const engine::Stamp& stamp,
            Revision created) {
     if (!IsLost(key, id)) return;
     lost_.try_emplace(id, keep::JournalEntry{.id = id,
@@ -174,7 +174,7 @@ class JournalRewriter {
     return true;
   }
 
-  Status AddPutWithItsTime(std::string_view key, ChangeId id) {
+  Status AddPutWithItsTime(std::string_view key, engine::ChangeId id) {
     if (id.main < times_.base() || id.main >= times_.end())
       RETURN_IF_ERROR(ReadTimeBlock(kept_.view(), id.main, &times_));
     Add(key, id, times_[id.main], keep::kNever);
@@ -191,15 +191,15 @@ class JournalRewriter {
   }
 
   Status AddCurrentPuts() {
-    const auto row = kept_.view().NewIterator(Table::kKey);
+    const auto row = kept_.view().NewIterator(engine::Table::kKey);
     for (row->Seek(""); row->Valid(); row->Next()) {
-      ChangeId id;
+      engine::ChangeId id;
       bool tombstone = false;
       std::string_view key;
-      if (!ParseRevisionKey(row->key(), &id, &tombstone) ||
+      if (!engine::ParseRevisionKey(row->key(), &id, &tombstone) ||
           id.main > progress_.saved)
         break;
-      if (tombstone || !DecodeKey(row->value(), &key) || key.empty() ||
+      if (tombstone || !engine::DecodeKey(row->value(), &key) || key.empty() ||
           !IsLost(key, id))
         continue;
       RETURN_IF_ERROR(AddPutWithItsTime(key, id));
@@ -207,7 +207,7 @@ class JournalRewriter {
     return row->status();
   }
 
-  std::vector<keep::JournalEntry> TakeLostBefore(ChangeId end) {
+  std::vector<keep::JournalEntry> TakeLostBefore(engine::ChangeId end) {
     std::vector<keep::JournalEntry> entries;
     for (; !lost_.empty() && lost_.begin()->first < end;
          lost_.erase(lost_.begin()))
@@ -220,7 +220,7 @@ class JournalRewriter {
   StatusOr<bool> HasTwin(std::string_view row_key, char kind) const {
     ASSIGN_OR_RETURN(
         const auto twin,
-        kept_.view().Get(Table::kKept, kind + std::string(row_key.substr(1))));
+        kept_.view().Get(engine::Table::kKept, kind + std::string(row_key.substr(1))));
     return twin.has_value();
   }
 
@@ -231,7 +231,7 @@ class JournalRewriter {
           ASSIGN_OR_RETURN(const bool has_block,
                            HasTwin(key, keep::kJournalRow));
           if (!has_block)
-            RETURN_IF_ERROR(attempt_->draft.Erase(Table::kKept, key));
+            RETURN_IF_ERROR(attempt_->draft.Erase(engine::Table::kKept, key));
           return true;
         });
   }
@@ -261,11 +261,11 @@ class JournalRewriter {
   // The ranges that intact journal blocks cover, each from the block's first
   // entry to its last.
   ChangeRanges listed_;
-  std::map<ChangeId, keep::JournalEntry> lost_;
+  std::map<engine::ChangeId, keep::JournalEntry> lost_;
   engine::Arena lost_keys_;
-  std::map<ChangeId, std::string> successors_;  // puts that ended a version
+  std::map<engine::ChangeId, std::string> successors_;  // puts that ended a version
   engine::TimeBlock times_;
-  ChangeId tail_;  // the last entry of the blocks so far
+  engine::ChangeId tail_;  // the last entry of the blocks so far
 };
 
 }  // namespace

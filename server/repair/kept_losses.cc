@@ -93,7 +93,7 @@ class LostVersionFinder {
   }
 
   StatusOr<StoredChange> Find(const keep::JournalEntry& entry) {
-    const ChangeId id = entry.id;
+    const engine::ChangeId id = entry.id;
     ASSIGN_OR_RETURN(const auto* const version, versions_.Find(entry.key, id));
     if (version != nullptr && (version->begin == id || version->end == id))
       return StoredChange{.created = version->kv.create_revision};
@@ -103,10 +103,10 @@ class LostVersionFinder {
       return StoredChange{.created = entry.created};
     ASSIGN_OR_RETURN(
         const auto row,
-        kept_.view().Get(Table::kKey,
-                         RevisionKey(id, /*tombstone=*/false).view()));
+        kept_.view().Get(engine::Table::kKey,
+                         engine::RevisionKey(id, /*tombstone=*/false).view()));
     if (!row) return StoredChange{.is_lost_put = true};
-    ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(*row));
+    ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(*row));
     // A row with kLostValue is not reported here, because the class Losses
     // reports it after the replay.
     if (kv.value == kLostValue) return StoredChange();
@@ -185,7 +185,7 @@ StatusOr<bool> FindLostVersions(KeptView* kept, const KeyFilter& is_damaged,
                                 Attempt* attempt) {
   LostVersionFinder finder(kept, losses, &attempt->findings);
   keep::JournalReader journal = kept->NewJournalReader();
-  for (ChangeId from;;) {
+  for (engine::ChangeId from;;) {
     RETURN_IF_ERROR(
         ShowProgress(attempt->options,
                      {"checking", static_cast<uint64_t>(from.main.value()),
@@ -221,7 +221,7 @@ StatusOr<bool> ReplaceLostMarks(KeptView* kept, const KeyFilter& may_lack_mark,
     found = true;
     return Status::Ok();
   };
-  for (ChangeId from;;) {
+  for (engine::ChangeId from;;) {
     ASSIGN_OR_RETURN(const auto entries, journal.From(from));
     if (entries.empty()) return found;
     for (const keep::JournalEntry& entry : entries)

@@ -13,31 +13,31 @@ namespace {
 
 // Makes sure that the key table has a row for a put that the journal lists.
 Status RestoreListedPut(const engine::View& view, std::string_view key,
-                        ChangeId put, CopiedKeys* keys, Draft* draft) {
-  const RevisionKey row_key(put, /*tombstone=*/false);
-  ASSIGN_OR_RETURN(const auto stored, view.Get(Table::kKey, row_key.view()));
+                        engine::ChangeId put, CopiedKeys* keys, Draft* draft) {
+  const engine::RevisionKey row_key(put, /*tombstone=*/false);
+  ASSIGN_OR_RETURN(const auto stored, view.Get(engine::Table::kKey, row_key.view()));
   if (stored) return Status::Ok();
   // If all rows of the last revision were lost, a placeholder tombstone stands
   // for that revision, and may have this put's ID. Remove it.
   RETURN_IF_ERROR(
-      draft->Erase(Table::kKey, RevisionKey(put, /*tombstone=*/true).view()));
+      draft->Erase(engine::Table::kKey, engine::RevisionKey(put, /*tombstone=*/true).view()));
   // CopyLastPuts may have restored this put from the log under a made-up
   // sub-revision. If so, move that row to its true ID.
-  const auto row = view.NewIterator(Table::kKey);
-  for (row->Seek(RevisionKey({put.main, kFirstUnknownSub}, /*tombstone=*/false)
+  const auto row = view.NewIterator(engine::Table::kKey);
+  for (row->Seek(engine::RevisionKey({put.main, kFirstUnknownSub}, /*tombstone=*/false)
                      .view());
        row->Valid() && ChangeAt(row->key(), kNoEnd).main == put.main;
        row->Next()) {
     if (std::string_view logged;
-        !DecodeKey(row->value(), &logged) || logged != key)
+        !engine::DecodeKey(row->value(), &logged) || logged != key)
       continue;
-    RETURN_IF_ERROR(draft->Erase(Table::kKey, row->key()));
-    return draft->Put(Table::kKey, row_key.view(), row->value());
+    RETURN_IF_ERROR(draft->Erase(engine::Table::kKey, row->key()));
+    return draft->Put(engine::Table::kKey, row_key.view(), row->value());
   }
   RETURN_IF_ERROR(row->status());
   keys->has_lost_values = true;
-  return draft->Put(Table::kKey, row_key.view(),
-                    EncodeKeyValue({.key = key,
+  return draft->Put(engine::Table::kKey, row_key.view(),
+                    engine::EncodeKeyValue({.key = key,
                                     .create_revision = put.main,
                                     .mod_revision = put.main,
                                     .version = 1,
@@ -58,7 +58,7 @@ Status FillHolesFromJournal(KeptView* kept, CopiedKeys* keys, Draft* draft) {
   if (keys->holes.empty()) return Status::Ok();
   const Revision after =
       std::max(kept->progress().gap.revision, keys->holes[0].begin.main - 1);
-  std::map<std::string, ChangeId, std::less<>> last_puts;
+  std::map<std::string, engine::ChangeId, std::less<>> last_puts;
   keep::JournalReader journal = kept->NewJournalReader();
   RETURN_IF_ERROR(journal.ForEach(after, [&](const keep::JournalEntry& entry) {
     if (const auto at = last_puts.find(entry.key); at != last_puts.end())
@@ -90,12 +90,12 @@ Status DropSavedPuts(KeptView* kept, Draft* draft) {
   keep::VersionReader versions = kept->NewVersionReader();
   const auto drop = [&](std::string_view row_key,
                         std::string_view row) -> StatusOr<bool> {
-    ChangeId id;
+    engine::ChangeId id;
     bool tombstone = false;
-    if (!ParseRevisionKey(row_key, &id, &tombstone) || id.main > saved)
+    if (!engine::ParseRevisionKey(row_key, &id, &tombstone) || id.main > saved)
       return false;
     std::string_view key;
-    if (tombstone || !DecodeKey(row, &key) || kept->FloorOf(key) >= saved)
+    if (tombstone || !engine::DecodeKey(row, &key) || kept->FloorOf(key) >= saved)
       return true;
     bool is_replaced = false;
     RETURN_IF_ERROR(versions.ForEach(key, engine::EndOf(saved),
@@ -105,10 +105,10 @@ Status DropSavedPuts(KeptView* kept, Draft* draft) {
                                        is_replaced = newest.begin >= id;
                                        return false;
                                      }));
-    if (is_replaced) RETURN_IF_ERROR(draft->Erase(Table::kKey, row_key));
+    if (is_replaced) RETURN_IF_ERROR(draft->Erase(engine::Table::kKey, row_key));
     return true;
   };
-  return draft->Scan(Table::kKey, "", drop);
+  return draft->Scan(engine::Table::kKey, "", drop);
 }
 
 }  // namespace

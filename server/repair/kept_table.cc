@@ -51,8 +51,8 @@ Status KeepEverything(Revision compacted, Attempt* attempt) {
       .changes = 1};
   ASSIGN_OR_RETURN(policy.purges, CountEarlierPurges(*attempt));
   engine::Batch* const batch = attempt->draft.batch();
-  batch->Put(Table::kKept, {&keep::kPolicyRow, 1}, keep::EncodeRow(policy));
-  batch->Put(Table::kKept, keep::SweepRowKey(sweep.id), keep::EncodeRow(sweep));
+  batch->Put(engine::Table::kKept, {&keep::kPolicyRow, 1}, keep::EncodeRow(policy));
+  batch->Put(engine::Table::kKept, keep::SweepRowKey(sweep.id), keep::EncodeRow(sweep));
   attempt->findings.Warn(
       "the rules that keep history are lost, and one for the empty prefix now "
       "keeps everything; set yours again, and then remove that one");
@@ -64,7 +64,7 @@ Status KeepEverything(Revision compacted, Attempt* attempt) {
 bool MayLackKeptRow(const Attempt& attempt, char kind) {
   const KeyBounds rows = KeyBounds::OfPrefix({&kind, 1});
   return std::ranges::any_of(
-      attempt.state.GapsOf(Table::kKept), [&rows](const Gap& gap) {
+      attempt.state.GapsOf(engine::Table::kKept), [&rows](const Gap& gap) {
         return rows.EndsAfter(gap.low) &&
                (gap.high.empty() || rows.begin < gap.high);
       });
@@ -93,7 +93,7 @@ StatusOr<std::optional<KeptAccount>> FindAccount(Attempt* attempt) {
   if (kept == nullptr) return none;
   for (const char kind : {keep::kProgressRow, keep::kLayoutRow}) {
     ASSIGN_OR_RETURN(const auto row,
-                     kept->view().Get(Table::kKept, {&kind, 1}));
+                     kept->view().Get(engine::Table::kKept, {&kind, 1}));
     if (!row && MayLackKeptRow(*attempt, kind)) return none;
   }
   const keep::Progress& progress = kept->progress();
@@ -127,10 +127,10 @@ class KeptRepair {
     const bool restarts_save =
         account && !keys_->gaps.empty() &&
         account->progress.position.target > account->progress.saved;
-    if (!findings_.LostRowsOf(Table::kKept) && !restarts_save)
+    if (!findings_.LostRowsOf(engine::Table::kKept) && !restarts_save)
       return CorrectPutsByKeptHistory(keys_, attempt_);
 
-    spare_blocks_ = FindRows(Table::kKept, *attempt_);
+    spare_blocks_ = FindRows(engine::Table::kKept, *attempt_);
     for (const auto& [key, value] : invalid_blocks_)
       spare_blocks_.emplace_back(key, value);
     if (!has_rows_ && spare_blocks_.empty()) {
@@ -152,7 +152,7 @@ class KeptRepair {
  private:
   Status DropInvalidRows() {
     RETURN_IF_ERROR(draft_.Scan(
-        Table::kKept, "",
+        engine::Table::kKept, "",
         [&](std::string_view key, std::string_view value) -> StatusOr<bool> {
           has_rows_ = true;
           const Status valid = checker_.Add(key, value);
@@ -161,16 +161,16 @@ class KeptRepair {
           if (IsBlockOfVersions(key)) invalid_blocks_.emplace_back(key, value);
           has_invalid_mark_ |= key.starts_with(keep::kMarkRow);
           has_invalid_row_ = true;
-          draft_.batch()->Erase(Table::kKept, key);
-          findings_.LoseRowsOf(Table::kKept);
+          draft_.batch()->Erase(engine::Table::kKept, key);
+          findings_.LoseRowsOf(engine::Table::kKept);
           return true;
         }));
-    if (!checker_.Finish().ok()) findings_.LoseRowsOf(Table::kKept);
+    if (!checker_.Finish().ok()) findings_.LoseRowsOf(engine::Table::kKept);
     return Status::Ok();
   }
 
   void ReportEmptyTable() {
-    if (attempt_->state.buckets.contains(TableName(Table::kKept)))
+    if (attempt_->state.buckets.contains(engine::TableName(engine::Table::kKept)))
       findings_.LoseKeptHistory();
     findings_.Warn(
         "kept history and its rules may be lost, if there were any; set the "
@@ -228,8 +228,8 @@ class KeptRepair {
     progress_.unchecked = checker_.BufferIsUnchecked();
     if (!plan) RETURN_IF_ERROR(KeepEverything(saved, attempt_));
     if (saved > Revision(1)) {
-      draft_.batch()->Put(Table::kMeta, engine::meta::kScheduledCompact,
-                          RevisionKey({saved, 0}, /*tombstone=*/false).view());
+      draft_.batch()->Put(engine::Table::kMeta, engine::meta::kScheduledCompact,
+                          engine::RevisionKey({saved, 0}, /*tombstone=*/false).view());
     }
     findings_.LoseKeptHistory();
     findings_.Warn(
@@ -283,7 +283,7 @@ class KeptRepair {
           "a part of the journal of kept history was rebuilt from its "
           "versions; reverts of those revisions may be refused");
     } else if (is_whole) {
-      findings_.RecoverRowsOf(Table::kKept);
+      findings_.RecoverRowsOf(engine::Table::kKept);
     }
     keep::PutProgress(std::move(progress), draft_.batch());
     return Status::Ok();
@@ -296,7 +296,7 @@ class KeptRepair {
     const auto may_lack_mark = [&](std::string_view key) {
       const std::string row = keep::RowKeyOf(keep::kMarkRow, key);
       return has_invalid_mark_ ||
-             (IsInGap(attempt_->state.GapsOf(Table::kKept), row) &&
+             (IsInGap(attempt_->state.GapsOf(engine::Table::kKept), row) &&
               (has_invalid_row_ || !IsInGap(attempt_->closed_kept_gaps, row)));
     };
     ASSIGN_OR_RETURN(const bool any,

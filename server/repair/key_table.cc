@@ -32,7 +32,7 @@ std::vector<ChangeRange> MergeRanges(std::vector<ChangeRange> ranges) {
 
 std::string RowOf(std::string_view key, const engine::KeyState& change,
                   std::string_view value, LeaseId lease) {
-  return EncodeKeyValue({.key = key,
+  return engine::EncodeKeyValue({.key = key,
                          .create_revision = change.create_revision,
                          .mod_revision = change.id.main,
                          .version = change.version,
@@ -50,9 +50,9 @@ std::optional<std::string> RowFromPut(const etcdserverpb::PutRequest& put,
   return row;
 }
 
-Status PutTombstone(ChangeId id, std::string_view key, Draft* draft) {
-  return draft->Put(Table::kKey, RevisionKey(id, /*tombstone=*/true).view(),
-                    EncodeKeyValue({.key = key}));
+Status PutTombstone(engine::ChangeId id, std::string_view key, Draft* draft) {
+  return draft->Put(engine::Table::kKey, engine::RevisionKey(id, /*tombstone=*/true).view(),
+                    engine::EncodeKeyValue({.key = key}));
 }
 
 class KeyCopier {
@@ -68,7 +68,7 @@ class KeyCopier {
     // The index files are needed only if rows may be missing. Only the newest
     // state's list of index files (its manifest) is sure to name the files that
     // exist now, so for other states all files are read.
-    if (!state_.GapsOf(Table::kKey).empty() || state_.lacks_dictionaries ||
+    if (!state_.GapsOf(engine::Table::kKey).empty() || state_.lacks_dictionaries ||
         attempt_->is_outdated) {
       std::optional<std::string_view> manifest;
       if (state_.newest() && !attempt_->is_outdated)
@@ -92,8 +92,8 @@ class KeyCopier {
     // obsolete rows that were copied from free pages.
     if (compacted_ > Revision()) {
       draft_.batch()->Put(
-          Table::kMeta, engine::meta::kScheduledCompact,
-          RevisionKey({compacted_, 0}, /*tombstone=*/false).view());
+          engine::Table::kMeta, engine::meta::kScheduledCompact,
+          engine::RevisionKey({compacted_, 0}, /*tombstone=*/false).view());
     }
     return std::move(keys_);
   }
@@ -104,7 +104,7 @@ class KeyCopier {
   // because their compression dictionary is lost, count as gaps too.
   Status CopyTree() {
     std::vector<ChangeRange> gaps;
-    ChangeId position = kFirstChange;
+    engine::ChangeId position = kFirstChange;
     const auto copy = [&](const btree::Item& element) -> Status {
       ASSIGN_OR_RETURN(
           const bool decoded, decoder_.ForEachRow(element, [&](const Row& row) {
@@ -118,9 +118,9 @@ class KeyCopier {
     };
     ASSIGN_OR_RETURN(
         const auto walked,
-        attempt_->file.Walk(state_.BucketOf(TableName(Table::kKey)), "copying",
+        attempt_->file.Walk(state_.BucketOf(engine::TableName(engine::Table::kKey)), "copying",
                             copy));
-    for (const auto* list : {&walked.gaps, &state_.GapsOf(Table::kKey)}) {
+    for (const auto* list : {&walked.gaps, &state_.GapsOf(engine::Table::kKey)}) {
       for (const Gap& gap : *list) {
         gaps.push_back(
             {ChangeAt(gap.low, kFirstChange), ChangeAt(gap.high, kNoEnd)});
@@ -160,7 +160,7 @@ class KeyCopier {
       if (obsolete) return Status::Ok();
     }
     last_row_ = std::max(last_row_, row.id.main);
-    return draft_.Put(Table::kKey, RevisionKey(row.id, row.tombstone).view(),
+    return draft_.Put(engine::Table::kKey, engine::RevisionKey(row.id, row.tombstone).view(),
                       row.bytes);
   }
 
@@ -233,7 +233,7 @@ class KeyCopier {
     if (!Overlaps(keys_.gaps, change.id, change.id)) return false;
     ASSIGN_OR_RETURN(
         const bool copied,
-        draft_.HasRow(RevisionKey(change.id, change.tombstone()).view()));
+        draft_.HasRow(engine::RevisionKey(change.id, change.tombstone()).view()));
     if (copied || change.tombstone()) return !copied;
     ASSIGN_OR_RETURN(const bool obsolete,
                      index_.IsObsolete(key, change.id, ErasedUpTo(key)));
@@ -242,8 +242,8 @@ class KeyCopier {
 
   Status AddPut(const engine::KeyState& change, std::string_view row) {
     last_row_ = std::max(last_row_, change.id.main);
-    return draft_.Put(Table::kKey,
-                      RevisionKey(change.id, /*tombstone=*/false).view(), row);
+    return draft_.Put(engine::Table::kKey,
+                      engine::RevisionKey(change.id, /*tombstone=*/false).view(), row);
   }
 
   // Restores the missing puts that both the index files and the log have. The
@@ -308,18 +308,18 @@ class KeyCopier {
   // After 7.0, for example, only 7.1 or 8.0 may follow. A lost 7.1 before 8.0
   // leaves no sign, so a range without a hole may still be incomplete.
   StatusOr<std::optional<ChangeRange>> FindHole(const ChangeRange& range) {
-    ChangeId next = range.begin;
+    engine::ChangeId next = range.begin;
     std::optional<ChangeRange> hole;
-    const auto reach = [&](ChangeId id) {
+    const auto reach = [&](engine::ChangeId id) {
       const bool follows = id == next || (next != range.begin &&
-                                          id == ChangeId{next.main + 1, 0});
+                                          id == engine::ChangeId{next.main + 1, 0});
       if (!follows) hole = {hole ? hole->begin : next, id};
       next = {id.main, id.sub + 1};
     };
     RETURN_IF_ERROR(draft_.Scan(
-        Table::kKey, RevisionKey(next, /*tombstone=*/false).view(),
+        engine::Table::kKey, engine::RevisionKey(next, /*tombstone=*/false).view(),
         [&](std::string_view key, std::string_view) -> StatusOr<bool> {
-          const ChangeId id = ChangeAt(key, kNoEnd);
+          const engine::ChangeId id = ChangeAt(key, kNoEnd);
           if (id < range.end) reach(id);
           return id < range.end;
         }));
@@ -340,7 +340,7 @@ class KeyCopier {
   }
 
   // The first change that the index files do not cover.
-  ChangeId Unindexed() const { return {index_.complete_up_to() + 1, 0}; }
+  engine::ChangeId Unindexed() const { return {index_.complete_up_to() + 1, 0}; }
 
   // Raises compacted_ for an outdated state, which may not record the last
   // compaction. The index files list every change that was not compacted, so
@@ -363,12 +363,12 @@ class KeyCopier {
   // the table's end.
   std::vector<Revision> WantedPlaces() const {
     std::vector<Revision> wanted;
-    if (attempt_->findings.LostRowsOf(Table::kTimes) ||
-        attempt_->findings.LostRowsOf(Table::kDeadlines))
+    if (attempt_->findings.LostRowsOf(engine::Table::kTimes) ||
+        attempt_->findings.LostRowsOf(engine::Table::kDeadlines))
       wanted.emplace_back();
-    for (const ChangeId from :
-         {kFirstChange, Unindexed(), ChangeId{keys_.reached, 0},
-          ChangeId{keys_.reached + 1, 0}}) {
+    for (const engine::ChangeId from :
+         {kFirstChange, Unindexed(), engine::ChangeId{keys_.reached, 0},
+          engine::ChangeId{keys_.reached + 1, 0}}) {
       const auto gap =
           std::ranges::upper_bound(keys_.gaps, from, {}, &ChangeRange::end);
       if (gap != keys_.gaps.end())
@@ -432,7 +432,7 @@ class KeyCopier {
   // fill.
   Status EndAtPlace() {
     const Revision last = keys_.place.revision;
-    const ChangeId end = {last + 1, 0};
+    const engine::ChangeId end = {last + 1, 0};
     RETURN_IF_ERROR(keys_.rewound.TakeAfter(last, &draft_));
     std::erase_if(keys_.gaps,
                   [end](const auto& gap) { return gap.begin >= end; });

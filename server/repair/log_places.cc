@@ -15,12 +15,12 @@ namespace {
 // Whether the first row of `revision` is one of these writes.
 StatusOr<bool> BeginsWith(const engine::View& view, Revision revision,
                           const KeyWrites& writes) {
-  const auto row = view.NewIterator(Table::kKey);
-  const RevisionKey first({revision, 0}, /*tombstone=*/false);
+  const auto row = view.NewIterator(engine::Table::kKey);
+  const engine::RevisionKey first({revision, 0}, /*tombstone=*/false);
   row->Seek(first.view());
   RETURN_IF_ERROR(row->status());
   if (!row->Valid() || row->key() != first.view()) return false;
-  ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(row->value()));
+  ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(row->value()));
   return std::ranges::any_of(writes.puts, [&kv](const auto* put) {
     return put->key() == kv.key && put->value() == kv.value;
   });

@@ -16,7 +16,7 @@ namespace strata::server::repair {
 namespace {
 
 struct LoggedPut {
-  ChangeId id;
+  engine::ChangeId id;
   std::string value;
   LeaseId lease;
   std::optional<engine::DeadlineTime> deadline;  // from the request's TTL
@@ -64,13 +64,13 @@ void ForgetReplaced(const KeyWrites& writes, LoggedPuts* puts) {
 // expiry queue and summary from the blocks.
 Status AddDeadlines(std::vector<engine::PutDeadline> added, Draft* draft) {
   std::ranges::sort(added, {}, &engine::PutDeadline::put);
-  const ChangeId last = added.back().put;
+  const engine::ChangeId last = added.back().put;
   std::string row_key = engine::DeadlineBlockKey(last);
   ASSIGN_OR_RETURN(const auto view, draft->Commit());
-  const auto row = view->NewIterator(Table::kDeadlines);
+  const auto row = view->NewIterator(engine::Table::kDeadlines);
   row->Seek(row_key);
   RETURN_IF_ERROR(row->status());
-  if (ChangeId name;
+  if (engine::ChangeId name;
       row->Valid() && engine::ParseDeadlineBlockKey(row->key(), &name)) {
     const auto block = engine::DecodeDeadlineBlock(row->value());
     if (block.ok() && !block->empty() && block->front().put < last) {
@@ -79,26 +79,26 @@ Status AddDeadlines(std::vector<engine::PutDeadline> added, Draft* draft) {
       std::ranges::sort(added, {}, &engine::PutDeadline::put);
     }
   }
-  return draft->Put(Table::kDeadlines, row_key,
+  return draft->Put(engine::Table::kDeadlines, row_key,
                     engine::EncodeDeadlineBlock(added));
 }
 
 // Writes those of one revision's `puts` whose rows are missing from `view`.
 Status AddToRevision(const engine::View& view, Revision revision,
                      LoggedPuts puts, CopiedKeys* keys, Draft* draft) {
-  const auto row = view.NewIterator(Table::kKey);
-  for (row->Seek(RevisionKey({revision, 0}, /*tombstone=*/false).view());
+  const auto row = view.NewIterator(engine::Table::kKey);
+  for (row->Seek(engine::RevisionKey({revision, 0}, /*tombstone=*/false).view());
        row->Valid() && ChangeAt(row->key(), kNoEnd).main == revision;
        row->Next()) {
-    ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(row->value()));
+    ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(row->value()));
     puts.erase(std::string(kv.key));
   }
   RETURN_IF_ERROR(row->status());
   std::vector<engine::PutDeadline> deadlines;
   for (const auto& [key, put] : puts) {
     RETURN_IF_ERROR(
-        draft->Put(Table::kKey, RevisionKey(put.id, /*tombstone=*/false).view(),
-                   EncodeKeyValue({key, revision, revision, /*version=*/1,
+        draft->Put(engine::Table::kKey, engine::RevisionKey(put.id, /*tombstone=*/false).view(),
+                   engine::EncodeKeyValue({key, revision, revision, /*version=*/1,
                                    put.value, put.lease})));
     // A put that has its true sub-revision needs no new deadline, because the
     // deadline table still has the original under that ID.

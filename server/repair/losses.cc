@@ -27,11 +27,11 @@ StatusOr<bool> HasLostValue(const engine::Store& store, std::string_view key,
 
 Status Losses::ListVersions(const engine::View& draft) {
   if (!keys_.has_lost_values) return Status::Ok();
-  const auto row = draft.NewIterator(Table::kKey);
+  const auto row = draft.NewIterator(engine::Table::kKey);
   for (const ChangeRange& gap : keys_.gaps) {
-    for (row->Seek(RevisionKey(gap.begin, /*tombstone=*/false).view());
+    for (row->Seek(engine::RevisionKey(gap.begin, /*tombstone=*/false).view());
          row->Valid() && ChangeAt(row->key(), kNoEnd) < gap.end; row->Next()) {
-      ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(row->value()));
+      ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(row->value()));
       if (kv.value != kLostValue) continue;
       findings_.LoseVersion(kv.key, kv.mod_revision);
       RETURN_IF_ERROR(ReachEndOf(kv.key, kv.mod_revision));
@@ -94,7 +94,7 @@ StatusOr<bool> Losses::ListKey(const KeyValue& kv) {
 // Visits all current keys, and deletes those whose value is lost.
 Status Losses::ListKeys() {
   if (keys_.gaps.empty() && deadlines_.empty() && leases_.empty() &&
-      !findings_.has_doubts() && !findings_.LostRowsOf(Table::kLease))
+      !findings_.has_doubts() && !findings_.LostRowsOf(engine::Table::kLease))
     return Status::Ok();
   RepairProgress progress = {"finishing", 0, engine::CountKeys(*store_.get())};
   for (std::string from(kLowestKey);;) {
@@ -171,7 +171,7 @@ StatusOr<Revision> Losses::Settle() {
   Draft& draft = attempt_->draft;
   RETURN_IF_ERROR(draft.Open());
   for (const LeaseId lease : leases_)
-    RETURN_IF_ERROR(draft.Erase(Table::kLease, engine::LeaseRecordKey(lease)));
+    RETURN_IF_ERROR(draft.Erase(engine::Table::kLease, engine::LeaseRecordKey(lease)));
   if (!loss) return last;
   ASSIGN_OR_RETURN(const auto view, draft.Commit());
   ASSIGN_OR_RETURN(keep::Progress progress, keep::ReadProgress(*view));

@@ -17,17 +17,17 @@ constexpr uint64_t kSearchedPerProgress = 1024;
 
 // The revision of the element's last row, if it belongs to the key table.
 std::optional<Revision> LastRevisionOf(const btree::Item& element) {
-  ChangeId id;
+  engine::ChangeId id;
   bool tombstone = false;
-  if (!ParseRevisionKey(element.key, &id, &tombstone)) return std::nullopt;
+  if (!engine::ParseRevisionKey(element.key, &id, &tombstone)) return std::nullopt;
   if (!btree::IsCompressedElement(element.value)) {
-    const StatusOr<KeyValue> kv = DecodeKeyValue(element.value);
+    const StatusOr<KeyValue> kv = engine::DecodeKeyValue(element.value);
     const bool fits = kv.ok() && (tombstone || kv->key.empty() ||
                                   kv->mod_revision == id.main);
     return fits ? std::optional(id.main) : std::nullopt;
   }
   btree::ElementRows rows(element.key, element.value);
-  while (rows.Valid() && ParseRevisionKey(rows.key(), &id, &tombstone))
+  while (rows.Valid() && engine::ParseRevisionKey(rows.key(), &id, &tombstone))
     rows.Next();
   return rows.status().ok() ? std::optional(id.main) : std::nullopt;
 }
@@ -43,12 +43,12 @@ void ClassifyPage(btree::PageId id, const btree::Page& page,
                   FoundPages* found) {
   if (page.count() == 0) return;
   const btree::Item first = ItemAt(page, 0);
-  ChangeId change;
+  engine::ChangeId change;
   bool tombstone = false;
   // A root page is recognized by its first key: every database has the bucket
   // "alarm", and that name sorts first.
   const bool is_root =
-      first.key == TableName(Table::kAlarm) && btree::HasLink(first);
+      first.key == engine::TableName(engine::Table::kAlarm) && btree::HasLink(first);
   if (is_root || first.flags == btree::kBucketFlag) {
     if (is_root) found->roots.push_back(id);
     found->last_bucket =
@@ -56,7 +56,7 @@ void ClassifyPage(btree::PageId id, const btree::Page& page,
   } else if (!page.is_leaf()) {
     return;
   } else if (const auto last = LastRevisionOf(ItemAt(page, page.count() - 1));
-             last && ParseRevisionKey(first.key, &change, &tombstone)) {
+             last && engine::ParseRevisionKey(first.key, &change, &tombstone)) {
     found->key_leaves.push_back({id, change.main, *last});
     found->newest = std::max(found->newest, *last);
   } else if (btree::StoredDictionary::Parse(first.key, first.value)) {
@@ -64,9 +64,9 @@ void ClassifyPage(btree::PageId id, const btree::Page& page,
   } else {
     found->has_accounts |= IsAccountRow(first);
     for (int i = 0; i < page.count(); ++i) {
-      const std::optional<Table> table = RecognizeRow(ItemAt(page, i));
+      const std::optional<engine::Table> table = RecognizeRow(ItemAt(page, i));
       if (!table) continue;
-      found->last_bucket = std::max(found->last_bucket, TableName(*table));
+      found->last_bucket = std::max(found->last_bucket, engine::TableName(*table));
       return found->leaves[*table].push_back(id);
     }
   }
@@ -74,25 +74,25 @@ void ClassifyPage(btree::PageId id, const btree::Page& page,
 
 }  // namespace
 
-std::optional<Table> RecognizeRow(const btree::Item& row) {
-  if (engine::IsTimeBlockKey(row.key)) return Table::kTimes;
+std::optional<engine::Table> RecognizeRow(const btree::Item& row) {
+  if (engine::IsTimeBlockKey(row.key)) return engine::Table::kTimes;
   // A kept version never changes, so even an outdated block is true.
   if ((row.key.starts_with(engine::keep::kVersionsRow) ||
        row.key.starts_with(engine::keep::kBufferedRow)) &&
       engine::keep::DecodeRow<engine::keep::BlockRow>(row.key, row.value)
           .ok()) {
-    return Table::kKept;
+    return engine::Table::kKept;
   }
-  if (ChangeId name; engine::ParseDeadlineBlockKey(row.key, &name)) {
+  if (engine::ChangeId name; engine::ParseDeadlineBlockKey(row.key, &name)) {
     const auto block = engine::DecodeDeadlineBlock(row.value);
     if (block.ok() && !block->empty() && block->back().put <= name &&
         !IsAccountRow(row)) {
-      return Table::kDeadlines;
+      return engine::Table::kDeadlines;
     }
   } else if (row.key.size() == sizeof(int64_t)) {
     const auto lease = engine::DecodeLeaseRecord(row.value);
     if (lease.ok() && engine::LeaseRecordKey(lease->id) == row.key)
-      return Table::kLease;
+      return engine::Table::kLease;
   }
   return std::nullopt;
 }

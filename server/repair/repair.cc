@@ -299,7 +299,7 @@ class Repair {
     ASSIGN_OR_RETURN(const LogPlaces places, LogPlaces::Read(*log_));
     if (!places.all().empty()) {
       found_.last_bucket =
-          std::max(found_.last_bucket, TableName(Table::kTimes));
+          std::max(found_.last_bucket, engine::TableName(engine::Table::kTimes));
     }
     for (const btree::PageId root : found_.roots) {
       if (std::ranges::count(named, root) == 0)

@@ -23,7 +23,7 @@ namespace {
 using LoggedRequest = etcdserverpb::InternalRaftRequest;
 
 bool MayLackLeases(const Attempt& attempt) {
-  return attempt.findings.LostRowsOf(Table::kLease) ||
+  return attempt.findings.LostRowsOf(engine::Table::kLease) ||
          !attempt.log.Continues(attempt.state.applied);
 }
 
@@ -322,8 +322,8 @@ class LogReplay {
           "some log entries are lost whose writes to keys are intact; repeat "
           "any recent purge or change of a rule, because it may be missing");
     }
-    for (const Table table : {Table::kLease, Table::kAuth, Table::kAuthUsers,
-                              Table::kAuthRoles, Table::kLimits}) {
+    for (const engine::Table table : {engine::Table::kLease, engine::Table::kAuth, engine::Table::kAuthUsers,
+                              engine::Table::kAuthRoles, engine::Table::kLimits}) {
       findings_.LoseRowsOf(table);
     }
   }
@@ -384,11 +384,11 @@ StatusOr<std::set<LeaseId>> AddStandInLeases(const CopiedKeys& keys,
   const auto add = [&](int64_t id, std::optional<int64_t> ttl = {}) -> Status {
     if (!granted.insert(id).second) return Status::Ok();
     const std::string key = engine::LeaseRecordKey(LeaseId(id));
-    ASSIGN_OR_RETURN(const auto stored, view->Get(Table::kLease, key));
+    ASSIGN_OR_RETURN(const auto stored, view->Get(engine::Table::kLease, key));
     if (stored) return Status::Ok();
     if (!ttl) added.emplace(id);
     return attempt->draft.Put(
-        Table::kLease, key,
+        engine::Table::kLease, key,
         engine::EncodeLeaseRecord(
             {LeaseId(id),
              std::max<int64_t>(ttl.value_or(0), limits::kMinLeaseTtlSeconds)}));

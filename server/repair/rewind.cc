@@ -26,13 +26,13 @@ StatusOr<std::optional<LogPlace>> FindPlace(Revision wanted, Revision compacted,
 
 Status RewoundRows::TakeAfter(Revision revision, Draft* draft) {
   return draft->Scan(
-      Table::kKey, RevisionKey({revision + 1, 0}, /*tombstone=*/false).view(),
+      engine::Table::kKey, engine::RevisionKey({revision + 1, 0}, /*tombstone=*/false).view(),
       [&](std::string_view key, std::string_view row) -> StatusOr<bool> {
-        ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(row));
+        ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(row));
         const bool is_lost = kv.value == kLostValue;
         rows_.push_back({ChangeAt(key, kNoEnd),
                          crc32c::Value(is_lost ? kv.key : row), is_lost});
-        RETURN_IF_ERROR(draft->Erase(Table::kKey, key));
+        RETURN_IF_ERROR(draft->Erase(engine::Table::kKey, key));
         return true;
       });
 }
@@ -41,12 +41,12 @@ StatusOr<RewoundRows::Check> RewoundRows::Compare(
     const engine::Store& store) const {
   const Revision revision = store.revision();
   const auto first =
-      std::ranges::lower_bound(rows_, ChangeId{revision, 0}, {}, &Sum::id);
+      std::ranges::lower_bound(rows_, engine::ChangeId{revision, 0}, {}, &Sum::id);
   const auto end =
       std::ranges::upper_bound(rows_, engine::EndOf(revision), {}, &Sum::id);
   if (first == end) return Check::kUnproved;
   ASSIGN_OR_RETURN(
-      const ChangeList made,
+      const engine::ChangeList made,
       store.ReadChanges(
           {.from = revision, .end = revision + 1, .unstamped = true}));
   bool whole = end - first == std::ssize(made.changes);
@@ -54,7 +54,7 @@ StatusOr<RewoundRows::Check> RewoundRows::Compare(
     const Sum& row = *at;
     if (row.id.sub >= made.changes.size()) return Check::kDifferent;
     const std::string_view bytes = made.changes[row.id.sub].kv;
-    ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(bytes));
+    ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(bytes));
     if (crc32c::Value(row.is_lost ? kv.key : bytes) != row.crc)
       return Check::kDifferent;
     whole &= !row.is_lost;

@@ -45,7 +45,7 @@ class RewoundRows {
 
  private:
   struct Sum {
-    ChangeId id;
+    engine::ChangeId id;
     uint32_t crc;  // of the row, or of its key if the value is lost
     bool is_lost;
   };

@@ -78,13 +78,13 @@ Status RowDecoder::Load(const Attempt& attempt) {
       // from the value: a compressed group repeats its first key, and a plain
       // row has its revision.
       if (!btree::IsCompressedElement(item.value)) {
-        if (const auto kv = DecodeKeyValue(item.value); kv.ok())
+        if (const auto kv = engine::DecodeKeyValue(item.value); kv.ok())
           unchecked_rows_[{kv->mod_revision, crc32c::Value(item.value)}] =
               item.value;
         continue;
       }
       const auto rows = btree::ElementRows::OfGroup(item.value);
-      if (ParseRevisionKey(rows.Valid() ? rows.key() : item.key, &first.id,
+      if (engine::ParseRevisionKey(rows.Valid() ? rows.key() : item.key, &first.id,
                            &first.tombstone))
         unchecked_.emplace(first.id, item.value);
     }
@@ -93,7 +93,7 @@ Status RowDecoder::Load(const Attempt& attempt) {
 }
 
 std::optional<std::string_view> RowDecoder::FindInDamagedLeaves(
-    ChangeId put, uint32_t checksum) {
+    engine::ChangeId put, uint32_t checksum) {
   if (const auto plain = unchecked_rows_.find({put.main, checksum});
       plain != unchecked_rows_.end())
     return plain->second;
@@ -102,7 +102,7 @@ std::optional<std::string_view> RowDecoder::FindInDamagedLeaves(
   // between, so a few earlier ones are tried too.
   constexpr int kElementsTried = 8;
   const auto key =
-      btree::KeyParts::Of(RevisionKey(put, /*tombstone=*/false).view());
+      btree::KeyParts::Of(engine::RevisionKey(put, /*tombstone=*/false).view());
   auto at = unchecked_.upper_bound(put);
   for (int i = 0; key && i < kElementsTried && at != unchecked_.begin(); ++i) {
     const std::string_view element = (--at)->second;
@@ -124,10 +124,10 @@ StatusOr<bool> RowDecoder::ForEachRow(
     const auto plain = decompressor_->Decompress(rows.row(), &buffer_);
     if (!plain.ok() && !IsDamage(plain.status())) return plain.status();
     const StatusOr<KeyValue> kv =
-        plain.ok() ? DecodeKeyValue(*plain) : plain.status();
+        plain.ok() ? engine::DecodeKeyValue(*plain) : plain.status();
     Row row;
     if (kv.ok()) row = {.bytes = *plain, .kv = *kv};
-    if (kv.ok() && ParseRevisionKey(rows.key(), &row.id, &row.tombstone) &&
+    if (kv.ok() && engine::ParseRevisionKey(rows.key(), &row.id, &row.tombstone) &&
         IsPlausible(row)) {
       RETURN_IF_ERROR(visit(row));
     } else {

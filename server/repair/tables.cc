@@ -21,7 +21,7 @@ namespace keep = engine::keep;
 // is later compared with the contents. The key of a journal block's summary
 // cannot be verified, so summaries are rejected here and rebuilt.
 bool IsIntactKeptRow(const btree::Item& row) {
-  if (row.flags != 0 || row.key.empty() || row.key.size() > kMaxBackendKeyBytes)
+  if (row.flags != 0 || row.key.empty() || row.key.size() > engine::kMaxBackendKeyBytes)
     return false;
   switch (row.key.front()) {
     case keep::kPolicyRow:
@@ -62,7 +62,7 @@ Status CopyIntactKeptRows(const DamagedFile::Walked& walked, Attempt* attempt) {
       const bool in_gap = leaf->Get(i, &row) && IsInGap(walked.gaps, row.key);
       const bool is_copied = in_gap && IsIntactKeptRow(row);
       if (is_copied)
-        RETURN_IF_ERROR(attempt->draft.Put(Table::kKept, row.key, row.value));
+        RETURN_IF_ERROR(attempt->draft.Put(engine::Table::kKept, row.key, row.value));
       const bool is_intact = is_copied || (in_gap && IsIntactSummary(row));
       const std::string_view low =
           std::exchange(previous, is_intact ? row.key : std::string_view());
@@ -74,7 +74,7 @@ Status CopyIntactKeptRows(const DamagedFile::Walked& walked, Attempt* attempt) {
   return Status::Ok();
 }
 
-Status CopyTable(Table table, Attempt* attempt) {
+Status CopyTable(engine::Table table, Attempt* attempt) {
   const FileState& state = attempt->state;
   // If the state is outdated, the replay still brings etcd's tables up to date,
   // provided that the log has all later entries. But Strata's side tables, such
@@ -89,13 +89,13 @@ Status CopyTable(Table table, Attempt* attempt) {
   };
   ASSIGN_OR_RETURN(
       const auto walked,
-      attempt->file.Walk(state.BucketOf(TableName(table)), "copying", copy));
+      attempt->file.Walk(state.BucketOf(engine::TableName(table)), "copying", copy));
   if (!outdated && walked.gaps.empty() && state.GapsOf(table).empty())
     return Status::Ok();
   attempt->findings.LoseRowsOf(table);
   // Rows of kept history from free pages are not copied here, because
   // ReconcileKeptHistory decides which of them are needed.
-  if (table == Table::kKept) return CopyIntactKeptRows(walked, attempt);
+  if (table == engine::Table::kKept) return CopyIntactKeptRows(walked, attempt);
   // If free pages have several versions of a row, the longest is written last
   // and wins. It has the most data, because these rows are blocks that grow
   // until a compaction makes a part of them unnecessary.
@@ -114,18 +114,18 @@ Status CopyTable(Table table, Attempt* attempt) {
 Status RebuildDeadlines(Revision last, Attempt* attempt) {
   Draft* const draft = &attempt->draft;
   engine::DeadlineSummary summary = {.revision = last};
-  const bool keeps = attempt->state.buckets.contains(TableName(Table::kKept)) ||
-                     attempt->found.leaves.contains(Table::kKept);
+  const bool keeps = attempt->state.buckets.contains(engine::TableName(engine::Table::kKept)) ||
+                     attempt->found.leaves.contains(engine::Table::kKept);
   uint64_t old_count =
-      keeps && attempt->findings.LostRowsOf(Table::kDeadlines) ? 1 : 0;
+      keeps && attempt->findings.LostRowsOf(engine::Table::kDeadlines) ? 1 : 0;
   const auto rebuild = [&](std::string_view key,
                            std::string_view value) -> StatusOr<bool> {
-    draft->batch()->Erase(Table::kDeadlines, key);
+    draft->batch()->Erase(engine::Table::kDeadlines, key);
     if (key == engine::DeadlineSummary::kKey) {
       const auto old = engine::DeadlineSummary::Decode(value);
       if (old.ok()) old_count = old->count;
     }
-    ChangeId name;
+    engine::ChangeId name;
     auto block = engine::DecodeDeadlineBlock(value);
     if (!engine::ParseDeadlineBlockKey(key, &name) || !block.ok()) return true;
     std::erase_if(*block,
@@ -134,23 +134,23 @@ Status RebuildDeadlines(Revision last, Attempt* attempt) {
     if (name.main > last) name = block->back().put;
     summary.count += block->size();
     const auto first = std::ranges::min(*block, {}, &engine::PutDeadline::time);
-    draft->batch()->Put(Table::kDeadlines,
+    draft->batch()->Put(engine::Table::kDeadlines,
                         engine::DeadlineQueueKey({first.time, name}), "");
-    RETURN_IF_ERROR(draft->Put(Table::kDeadlines,
+    RETURN_IF_ERROR(draft->Put(engine::Table::kDeadlines,
                                engine::DeadlineBlockKey(name),
                                engine::EncodeDeadlineBlock(*block)));
     return true;
   };
-  RETURN_IF_ERROR(draft->Scan(Table::kDeadlines, "", rebuild));
+  RETURN_IF_ERROR(draft->Scan(engine::Table::kDeadlines, "", rebuild));
   summary.count = std::max(summary.count, old_count);
   if (summary.count == 0) return Status::Ok();
-  return draft->Put(Table::kDeadlines, engine::DeadlineSummary::kKey,
+  return draft->Put(engine::Table::kDeadlines, engine::DeadlineSummary::kKey,
                     summary.Encode());
 }
 
 }  // namespace
 
-FoundRows FindRows(Table table, const Attempt& attempt) {
+FoundRows FindRows(engine::Table table, const Attempt& attempt) {
   FoundRows rows;
   const auto leaves = attempt.found.leaves.find(table);
   if (leaves == attempt.found.leaves.end()) return rows;
@@ -159,7 +159,7 @@ FoundRows FindRows(Table table, const Attempt& attempt) {
     for (int i = 0; leaf.ok() && i < leaf->count(); ++i) {
       const btree::Item row = ItemAt(*leaf, i);
       const bool wanted = IsInGap(attempt.state.GapsOf(table), row.key) ||
-                          (attempt.is_outdated && table != Table::kLease);
+                          (attempt.is_outdated && table != engine::Table::kLease);
       if (wanted && RecognizeRow(row) == table)
         rows.emplace_back(row.key, row.value);
     }
@@ -171,9 +171,9 @@ FoundRows FindRows(Table table, const Attempt& attempt) {
 }
 
 Status CopyTables(Attempt* attempt) {
-  for (int i = 0; i < kTableCount; ++i) {
-    const auto table = static_cast<Table>(i);
-    if (table != Table::kKey) RETURN_IF_ERROR(CopyTable(table, attempt));
+  for (int i = 0; i < engine::kTableCount; ++i) {
+    const auto table = static_cast<engine::Table>(i);
+    if (table != engine::Table::kKey) RETURN_IF_ERROR(CopyTable(table, attempt));
   }
   for (const auto& [name, bucket] : attempt->state.buckets) {
     if (!TableNamed(name) && !btree::IsCatalogBucket(name))
@@ -190,29 +190,29 @@ Status ReconcileTables(Revision last, Attempt* attempt) {
   for (const std::string_view derived :
        {engine::meta::kIndexFile, engine::meta::kRowCounts,
         engine::meta::kCompactionProgress}) {
-    draft.batch()->Erase(Table::kMeta, derived);
+    draft.batch()->Erase(engine::Table::kMeta, derived);
   }
   if (attempt->state.whole() && !attempt->is_outdated &&
       !findings.lost_history())
     return Status::Ok();
   // Erasing the record of the finished compaction makes the store repeat it,
   // which removes the obsolete rows that were copied from free pages.
-  draft.batch()->Erase(Table::kMeta, engine::meta::kFinishedCompact);
+  draft.batch()->Erase(engine::Table::kMeta, engine::meta::kFinishedCompact);
   RETURN_IF_ERROR(RebuildDeadlines(last, attempt));
   ASSIGN_OR_RETURN(const auto view, draft.Commit());
   RETURN_IF_ERROR(engine::ResealTimes(*view, last, draft.batch()));
 
-  if (findings.LostRowsOf(Table::kTimes))
+  if (findings.LostRowsOf(engine::Table::kTimes))
     findings.Warn("some revisions may have lost their time and user");
-  if (findings.LostRowsOf(Table::kDeadlines))
+  if (findings.LostRowsOf(engine::Table::kDeadlines))
     findings.Warn(
         "keys with a TTL, if there were any, may have lost it, and then do not "
         "expire");
-  if (findings.LostRowsOf(Table::kLease))
+  if (findings.LostRowsOf(engine::Table::kLease))
     findings.Warn(
         "leases may be lost, if there were any; their keys are listed as "
         "uncertain, and do not expire. A lease that had ended may be back");
-  if (findings.LostRowsOf(Table::kLimits))
+  if (findings.LostRowsOf(engine::Table::kLimits))
     findings.Warn(
         "limits of prefixes may be lost or outdated, if there were any");
   return Status::Ok();
@@ -220,9 +220,9 @@ Status ReconcileTables(Revision last, Attempt* attempt) {
 
 StatusOr<ChangeRanges> FindLostDeadlines(Revision last, Attempt* attempt) {
   ChangeRanges lost;
-  if (!attempt->findings.LostRowsOf(Table::kDeadlines)) return lost;
-  ChangeId next = kFirstChange;
-  const auto reach = [&](ChangeId put) {
+  if (!attempt->findings.LostRowsOf(engine::Table::kDeadlines)) return lost;
+  engine::ChangeId next = kFirstChange;
+  const auto reach = [&](engine::ChangeId put) {
     const std::string low = engine::DeadlineBlockKey(next),
                       high = engine::DeadlineBlockKey(put);
     const auto is_between = [&](const Gap& gap) {
@@ -230,14 +230,14 @@ StatusOr<ChangeRanges> FindLostDeadlines(Revision last, Attempt* attempt) {
     };
     if (next < put &&
         (attempt->is_outdated ||
-         std::ranges::any_of(attempt->state.GapsOf(Table::kDeadlines),
+         std::ranges::any_of(attempt->state.GapsOf(engine::Table::kDeadlines),
                              is_between)))
       lost.push_back({next, put});
   };
   RETURN_IF_ERROR(attempt->draft.Scan(
-      Table::kDeadlines, engine::DeadlineBlockKey(next),
+      engine::Table::kDeadlines, engine::DeadlineBlockKey(next),
       [&](std::string_view key, std::string_view value) -> StatusOr<bool> {
-        ChangeId name;
+        engine::ChangeId name;
         if (!engine::ParseDeadlineBlockKey(key, &name)) return false;
         ASSIGN_OR_RETURN(const auto block, engine::DecodeDeadlineBlock(value));
         reach(block.empty() ? name : block.front().put);
@@ -254,14 +254,14 @@ Status SettleAuth(bool was_used, Attempt* attempt) {
   if (attempt->options.disable_auth) {
     findings.Warn(
         "authentication is off, as requested: every client may read and write");
-    return attempt->draft.Put(Table::kAuth, kEnabledRow, std::string(1, '\0'));
+    return attempt->draft.Put(engine::Table::kAuth, kEnabledRow, std::string(1, '\0'));
   }
   if (!findings.lost_auth_rows()) return Status::Ok();
   ASSIGN_OR_RETURN(const auto view, attempt->draft.Commit());
-  ASSIGN_OR_RETURN(const auto enabled, view->Get(Table::kAuth, kEnabledRow));
-  ASSIGN_OR_RETURN(const auto root, view->Get(Table::kAuthUsers, "root"));
+  ASSIGN_OR_RETURN(const auto enabled, view->Get(engine::Table::kAuth, kEnabledRow));
+  ASSIGN_OR_RETURN(const auto root, view->Get(engine::Table::kAuthUsers, "root"));
   if (enabled != "\1" &&
-      !(findings.LostRowsOf(Table::kAuth) && (was_used || root))) {
+      !(findings.LostRowsOf(engine::Table::kAuth) && (was_used || root))) {
     findings.Warn(
         "users and roles may be lost, if there were any. Nothing shows that "
         "authentication was on, so it is off: every client may read and write");
@@ -277,7 +277,7 @@ Status SettleAuth(bool was_used, Attempt* attempt) {
   findings.Warn(
       "users, roles and passwords may be lost or outdated. Authentication is "
       "on; review them as root");
-  return attempt->draft.Put(Table::kAuth, kEnabledRow, "\1");
+  return attempt->draft.Put(engine::Table::kAuth, kEnabledRow, "\1");
 }
 
 }  // namespace strata::server::repair

@@ -43,7 +43,7 @@ def folder_of(path):
     nested = "/".join(path.split("/")[:2])
     if nested in layers.MAY_INCLUDE and "/" in nested:
         return nested
-    return path.split("/")[0] if "/" in path else layers.ROOT
+    return path.split("/")[0] if "/" in path else ""
 
 
 def is_test_code(name):
@@ -66,9 +66,7 @@ def library_problem(name, included):
 
 def order_problem(name, included):
     """Why a file may not include one of its own module's, or None."""
-    if included in layers.FORWARDS:
-        return f"{included} is for programs that embed the store"
-    if is_test_code(name) or name in layers.FORWARDS:
+    if is_test_code(name):
         return None
     order = layers.FOLDERS.get(folder_of(name), [])
     here, there = (layers.SAME_LAYER.get(folder, folder) for folder in map(os.path.dirname, (name, included)))
@@ -89,7 +87,7 @@ def include_problem(name, quoted, angled):
         return f"{quoted} is for tests only"
     if angled or quoted.startswith(tuple(layers.LIBRARIES)):
         return library_problem(name, angled or quoted)
-    if quoted.startswith((*layers.FOR_TESTS, "strata.h")) and is_test_code(name):
+    if quoted.startswith(layers.FOR_TESTS) and is_test_code(name):
         return None
     if folder not in layers.MAY_INCLUDE:
         return f"{folder}/ is not in tests/checks/layers.py"

@@ -1,6 +1,5 @@
 """Which folder may know which: the arrows of docs/architecture.md."""
 
-ROOT = ""  # the older public headers, such as strata.h
 PUBLIC = "strata/"  # include/strata/, which every folder may include
 
 MESSAGES = "proto/"
@@ -23,7 +22,7 @@ MAY_INCLUDE = {
     "snapshot": ["base/", "raft/types.h"],
     "readable": ["base/"],
     "db": ["base/", "engine/"],
-    "recipes": ["db/", "base/", "engine/", "strata.h", "strata_client.h"],
+    "recipes": ["db/", "base/", "engine/"],
     # Commands in the log are messages of the API: messages, not services.
     "server": _NODE + ["raft/group/"],
     "db/embed": _NODE + ["db/", "archive/"],
@@ -39,7 +38,6 @@ MAY_INCLUDE = {
     "client/discovery": _NODE + ["rpc/", "client/"],
     "member": _NODE + ["db/", "db/embed/", "archive/", "rpc/", "member/console/", "client/discovery/"],
     "cmd/proxy": _NODE + ["rpc/", "client/", "client/discovery/"],
-    ROOT: ["base/", "engine/", "server/durability.h", "rpc/client/options.h", "strata.h", "strata_version.h"],
 }
 # The folders inside a module, the lowest first: each may include those before
 # it, so there is no cycle. Tests and folders named testing/ may include all.
@@ -68,7 +66,7 @@ FOLDERS = {
     "db/embed": ["db/embed", "db/embed/shared"],
     "db/archived": ["db/archived"],
     "rpc": ["rpc/x509", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",
-            "rpc/gateway", "rpc/peer", "rpc/members", "rpc/monitor", "rpc/callers", "rpc", "rpc/client"],
+            "rpc/gateway", "rpc/peer", "rpc/members", "rpc/monitor", "rpc/callers", "rpc"],
     "client": ["client", "client/store", "client/library"],
     "bindings": ["bindings/c", "bindings/python/core"],
     "plugins": ["plugins/postgres"],
@@ -88,10 +86,6 @@ FOLDERS = {
 # The parts of kept history that use one of those folders, and that it uses.
 SAME_LAYER = {"engine/keep/state": "engine/keyspace", "engine/keep/read": "engine/store",
               "engine/keep/work": "engine/store"}
-# Headers that moved, under the names by which embedding programs may include
-# them. Nothing here does.
-FORWARDS = ["engine/backend_dir.h", "engine/store.h", "engine/watch_hub.h",
-            "engine/btree_options.h", "engine/level.h", "server/durability.h", "rpc/client/options.h"]
 # Mains and tests may see all.
 SEE_ALL = ("cmd", "bench", "tests", "docs", "tools")
 

@@ -17,9 +17,10 @@
 #include <thread>
 #include <vector>
 
+#include "base/status.h"
 #include "strata/election.h"
 #include "strata/lock.h"
-#include "strata_client.h"
+#include "strata/client.h"
 
 namespace strata {
 namespace {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "strata_client.h"
+#include "strata/client.h"
 
 namespace strata {
 namespace {

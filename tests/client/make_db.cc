@@ -1,3 +1,4 @@
+#include "base/status.h"
 #include "recipes/testing/make_db.h"
 
 #include <cstdlib>
@@ -6,7 +7,7 @@
 #include "base/testing/fake_env.h"
 #include "strata/keys.h"
 #include "strata/prefixed.h"
-#include "strata_client.h"
+#include "strata/client.h"
 
 namespace strata {
 namespace {

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "snapshot/db_snapshot.h"
-#include "strata.h"
-#include "strata_client.h"
+#include "strata/db.h"
+#include "strata/client.h"
 
 namespace strata {
 namespace {

@@ -91,7 +91,7 @@ void AddKeptRows(std::vector<TableRow>* rows) {
   std::vector<keep::Version> versions;
   std::vector<keep::JournalEntry> journal;
   for (int64_t i = kFirst; i <= kCompacted; ++i) {
-    const ChangeId id = {Revision(i)};
+    const engine::ChangeId id = {Revision(i)};
     journal.push_back({id, MicrosOf(i), PutOf(i).key, true, {}, keep::kNever});
     if (IsCompactedAway(i))
       versions.push_back({PutOf(i), id, {Revision(i + kKeys)}, {MicrosOf(i)}});
@@ -127,7 +127,7 @@ void AddKeptRows(std::vector<TableRow>* rows) {
 std::vector<TableRow> MakeRows() {
   namespace meta = engine::meta;
   const auto key_of = [](int64_t revision) {
-    return std::string(RevisionKey({Revision(revision)}, false).view());
+    return std::string(engine::RevisionKey({Revision(revision)}, false).view());
   };
   const engine::PutDeadline deadline = {{Revision(kApplied - 1)},
                                         engine::kLastDeadline};
@@ -152,7 +152,7 @@ std::vector<TableRow> MakeRows() {
   times.Load(Revision(), "");
   for (int64_t i = kFirst; i <= kApplied; ++i) {
     if (IsCompactedAway(i)) continue;
-    rows.push_back({Table::kKey, key_of(i), EncodeKeyValue(PutOf(i))});
+    rows.push_back({Table::kKey, key_of(i), engine::EncodeKeyValue(PutOf(i))});
     times[Revision(i)] = {MicrosOf(i)};
   }
   rows.push_back({Table::kTimes, "a" + meta::EncodeNumber(0),
@@ -196,7 +196,7 @@ std::string MakeIndex() {
     return engine::KeyState{{kv.mod_revision},
                             kv.create_revision,
                             kv.version,
-                            crc32c::Value(EncodeKeyValue(kv))};
+                            crc32c::Value(engine::EncodeKeyValue(kv))};
   };
   for (int64_t i = kFirst; i < kFirst + kKeys; ++i) {
     const bool replaced = i + kKeys <= kIndexed;

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "strata_client.h"
+#include "strata/client.h"
 #include "tests/history/workload.h"
 
 namespace strata::testing {

@@ -1,6 +1,6 @@
-"""The installed headers: the public ones are safe to include, and the older ones offer what they did.
+"""The installed headers: only the public ones, and they are safe to include.
 
-headers_test.py packaging/install LIBRARY testdata/headers.txt
+headers_test.py packaging/install LIBRARY
 """
 import os
 import pathlib
@@ -10,8 +10,7 @@ import sys
 import tempfile
 import unittest
 
-INSTALL, LIBRARY, RELEASED = (pathlib.Path(name).absolute() for name in sys.argv[1:])
-OLDER_AT_TOP = {"strata.h", "strata_client.h", "strata_version.h"}
+INSTALL, LIBRARY = (pathlib.Path(name).absolute() for name in sys.argv[1:])
 
 # A program with names and paths of its own that Strata also uses inside.
 OWN_STATUS = "#pragma once\nnamespace mine { inline int Status() { return 7; } }\n"
@@ -38,25 +37,6 @@ int main(int, char** argv) {
 """
 
 
-def released_headers():
-    lines = RELEASED.read_text(encoding="utf-8").splitlines()
-    return {name: words.split() for name, words in (line.split(":", 1) for line in lines if line[0] != "#")}
-
-
-def offered_by(header, headers):
-    """The macros and names of a released header, with those of the headers that it included."""
-    found = set()
-    for word in headers[header]:
-        found |= offered_by(word, headers) if word.endswith(".h") else {word}
-    return found
-
-
-def use(word):
-    if word.isupper():
-        return f"#ifndef {word}\n#error {word} is missing\n#endif"
-    return f"using strata::{word};"
-
-
 class HeadersTest(unittest.TestCase):
 
     @classmethod
@@ -66,8 +46,7 @@ class HeadersTest(unittest.TestCase):
         cls.folder = pathlib.Path(folder.name)
         cls.prefix = cls.folder / "prefix"
         subprocess.run([INSTALL, cls.prefix, LIBRARY], check=True, env={**os.environ, "DESTDIR": ""})
-        cls.public = sorted(path for path in (cls.prefix / "include/strata").glob("*.h")
-                            if path.name not in OLDER_AT_TOP)
+        cls.public = sorted((cls.prefix / "include/strata").iterdir())
         cls.includes = "".join(f"#include <strata/{path.name}>\n" for path in cls.public)
 
     def run_ok(self, *command, text=None):
@@ -93,19 +72,11 @@ class HeadersTest(unittest.TestCase):
         names = {path.name for path in self.public}
         self.assertLessEqual({"db.h", "client.h", "lock.h"}, names)
         for path in self.public:
+            self.assertTrue(path.is_file(), path)
             text = path.read_text(encoding="utf-8")
             self.assertLessEqual(set(re.findall(r'#\s*include "(.*)"', text)), names, path.name)
             self.assertEqual(re.findall(r"#\s*include <(.*/.*)>", text), [], path.name)
             self.assertEqual(re.findall(r"#\s*define (?!STRATA_)(\w+)", text), [], path.name)
-
-    def test_released_headers_offer_what_they_did(self):
-        headers = released_headers()
-        for header in headers:
-            self.assertTrue((self.prefix / "include/strata" / header).is_file(), header)
-            if header in OLDER_AT_TOP or header.startswith("recipes/"):
-                with self.subTest(header):
-                    uses = "\n".join(map(use, sorted(offered_by(header, headers))))
-                    self.compile(f'#include "{header}"\nnamespace program {{\n{uses}\n}}\n', "-fsyntax-only")
 
     def test_an_older_standard_is_named_first(self):
         for header in ("db.h", "client.h", "member.h"):
@@ -113,10 +84,6 @@ class HeadersTest(unittest.TestCase):
             done = subprocess.run(["g++", "-std=c++17", "-Wfatal-errors", "-fsyntax-only", "-x", "c++", path],
                                   text=True, capture_output=True, check=False)
             self.assertIn("compile with -std=c++20", done.stderr, header)
-
-    def test_older_and_public_headers_mix(self):
-        older = "".join(f'#include "{header}"\n' for header in released_headers())
-        self.compile(older + self.includes, "-fsyntax-only")
 
 
 if __name__ == "__main__":

@@ -80,7 +80,7 @@ class RepairLossesTest : public testing::Test {
   }
 
   void WriteRows(const std::string& path, const engine::Batch& batch) {
-    const auto backend = OpenBtreeBackend(
+    const auto backend = engine::OpenBtreeBackend(
         &env_, path, {.initial_mmap_bytes = 0}, Logger::Null());
     CHECK_OK(backend.value()->Write(batch));
   }
@@ -90,7 +90,7 @@ class RepairLossesTest : public testing::Test {
                         const std::string& path = kOldFile) {
     const std::string bytes = ReadFile(&env_, path, 1 << 30).value();
     CHECK_OK(WriteFileAtomically(&env_, "/copy", bytes));
-    const auto backend = OpenBtreeBackend(
+    const auto backend = engine::OpenBtreeBackend(
         &env_, "/copy", {.initial_mmap_bytes = 0}, Logger::Null());
     const auto view = backend.value()->NewView().value();
     const auto row = view->NewIterator(engine::Table::kKept);

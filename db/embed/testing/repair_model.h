@@ -57,7 +57,7 @@ struct Contents {
 
     ChangeIterator changes = db->Changes({.skip_gaps = true});
     for (const WatchedChange& change : changes) {
-      all.history += EncodeKeyValue(*change.kv);
+      all.history += engine::EncodeKeyValue(*change.kv);
       Deed deed = {std::string(change.kv->key), {}, change.by, change.time};
       if (!change.is_delete) deed.value = change.kv->value;
       all.deeds.emplace(change.kv->mod_revision, std::move(deed));
@@ -274,7 +274,7 @@ class Victim {
       btree::Item item;
       for (int i = 0; i < visit.page.count() && visit.page.Get(i, &item); ++i) {
         CHECK_OK(decoder.ForEachRow(item.key, item.value, [&](auto, auto row) {
-          places[std::string(DecodeKeyValue(row)->key)] = {
+          places[std::string(engine::DecodeKeyValue(row)->key)] = {
               id, id + visit.page.bytes() / kPage};
           return true;
         }));
