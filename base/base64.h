@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_BASE64_H_
-#define STRATA_BASE_BASE64_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -23,5 +22,3 @@ StatusOr<std::string> DecodeBase64Url(std::string_view text);
 StatusOr<std::string> DecodeAnyBase64(std::string text);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_BASE64_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_BYTE_SIZE_H_
-#define STRATA_BASE_BYTE_SIZE_H_
+#pragma once
 
 #include <cstdint>
 #include <string_view>
@@ -16,5 +15,3 @@ namespace strata {
 StatusOr<uint64_t> ParseByteSize(std::string_view text);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_BYTE_SIZE_H_

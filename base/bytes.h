@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_BYTES_H_
-#define STRATA_BASE_BYTES_H_
+#pragma once
 
 #include <bit>
 #include <cstdint>
@@ -97,5 +96,3 @@ std::string HexId(uint64_t id);
 std::string Printable(std::string_view bytes, size_t limit = 64);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_BYTES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_CHECK_H_
-#define STRATA_BASE_CHECK_H_
+#pragma once
 
 #include <memory>
 #include <sstream>
@@ -62,5 +61,3 @@ void CheckOk(const Result& result, const char* file, int line,
 #define CHECK_GT(a, b) CHECK((a) > (b)) << (a) << " vs " << (b) << " "
 #define CHECK_OK(expression) \
   ::strata::internal::CheckOk((expression), __FILE__, __LINE__, #expression)
-
-#endif  // STRATA_BASE_CHECK_H_

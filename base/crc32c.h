@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_CRC32C_H_
-#define STRATA_BASE_CRC32C_H_
+#pragma once
 
 #include <cstdint>
 #include <string_view>
@@ -17,5 +16,3 @@ uint32_t Combine(uint32_t first, uint32_t second, uint64_t second_bytes);
 uint32_t ExtendPortable(uint32_t crc, std::string_view data);
 
 }  // namespace strata::crc32c
-
-#endif  // STRATA_BASE_CRC32C_H_

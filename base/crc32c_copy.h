@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_CRC32C_COPY_H_
-#define STRATA_BASE_CRC32C_COPY_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -57,5 +56,3 @@ uint32_t CopyInPiecesAndExtend(uint32_t crc, const char* from, size_t size,
                                char* to);
 
 }  // namespace strata::crc32c
-
-#endif  // STRATA_BASE_CRC32C_COPY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_ENV_H_
-#define STRATA_BASE_ENV_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -29,5 +28,3 @@ Status WriteFileAtomically(Env* env, const std::string& path,
 StatusOr<std::string> AbsolutePath(const Env* env, const std::string& path);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_ENV_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_ETCD_ERRORS_H_
-#define STRATA_BASE_ETCD_ERRORS_H_
+#pragma once
 
 #include <string>
 
@@ -19,5 +18,3 @@ bool IsEtcdReason(Reason reason);
 Status ReceivedError(Code code, std::string message);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_ETCD_ERRORS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_HISTOGRAM_H_
-#define STRATA_BASE_HISTOGRAM_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -80,5 +79,3 @@ inline void Bump(std::atomic<uint64_t>* count, uint64_t by = 1) {
 }
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_HISTOGRAM_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_LIFETIME_H_
-#define STRATA_BASE_LIFETIME_H_
+#pragma once
 
 #include <memory>
 #include <utility>
@@ -58,5 +57,3 @@ class Lifetime {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_LIFETIME_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_LIMITS_H_
-#define STRATA_BASE_LIMITS_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -128,5 +127,3 @@ static_assert(kProxyKeptBytes < kProxyKeptBytesOfAll);
 static_assert(kProxyCacheAnswerBytes < kProxyCacheBytes);
 
 }  // namespace strata::limits
-
-#endif  // STRATA_BASE_LIMITS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_LOCAL_ZONE_H_
-#define STRATA_BASE_LOCAL_ZONE_H_
+#pragma once
 
 #include <cstdint>
 #include <ctime>
@@ -17,5 +16,3 @@ std::tm LocalFields(int64_t nanos);
 Status CheckLocalZone();
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_LOCAL_ZONE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_LONG_STEP_H_
-#define STRATA_BASE_LONG_STEP_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -110,5 +109,3 @@ class StepBoard final : public Logger {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_LONG_STEP_H_

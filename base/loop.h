@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_LOOP_H_
-#define STRATA_BASE_LOOP_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -53,5 +52,3 @@ std::unique_ptr<Loop> NewThreadedLoop(
     const std::string& name, ThreadPriority priority = ThreadPriority::kNormal);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_LOOP_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_MEMORY_H_
-#define STRATA_BASE_MEMORY_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -59,5 +58,3 @@ uint64_t FreeMemoryBytes(const std::string& root = "");
 uint64_t ParseAvailableMemory(std::string_view meminfo);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_MEMORY_H_

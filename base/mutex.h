@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_MUTEX_H_
-#define STRATA_BASE_MUTEX_H_
+#pragma once
 
 #include <pthread.h>
 
@@ -134,5 +133,3 @@ class CondVar {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_MUTEX_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_NUMBERS_H_
-#define STRATA_BASE_NUMBERS_H_
+#pragma once
 
 #include <charconv>
 #include <cstdint>
@@ -34,5 +33,3 @@ inline std::optional<uint64_t> ParseHex16(std::string_view text) {
 }
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_NUMBERS_H_

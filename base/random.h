@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_RANDOM_H_
-#define STRATA_BASE_RANDOM_H_
+#pragma once
 
 #include <cstdint>
 #include <span>
@@ -32,5 +31,3 @@ class Random {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_RANDOM_H_

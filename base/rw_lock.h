@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_RW_LOCK_H_
-#define STRATA_BASE_RW_LOCK_H_
+#pragma once
 
 #include <atomic>
 
@@ -87,5 +86,3 @@ class SCOPED_CAPABILITY ReaderLock {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_RW_LOCK_H_

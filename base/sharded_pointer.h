@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_SHARDED_POINTER_H_
-#define STRATA_BASE_SHARDED_POINTER_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -89,5 +88,3 @@ class AtomicShardedPointer {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_SHARDED_POINTER_H_

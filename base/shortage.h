@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_SHORTAGE_H_
-#define STRATA_BASE_SHORTAGE_H_
+#pragma once
 
 #include <exception>
 #include <new>
@@ -35,5 +34,3 @@ auto Contain(const Body& body) -> decltype(body()) {
 }
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_SHORTAGE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_STATUS_H_
-#define STRATA_BASE_STATUS_H_
+#pragma once
 
 #include "base/check.h"
 #include "strata/status.h"
@@ -23,5 +22,3 @@ Status AsWriteError(Status status);
 Status AsFinalWriteError(Status status);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_STATUS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_STRINGS_H_
-#define STRATA_BASE_STRINGS_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -23,5 +22,3 @@ std::string PrefixEnd(std::string_view prefix);
 std::string PathPrefixEnd(std::string prefix);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_STRINGS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_TEXT_H_
-#define STRATA_BASE_TEXT_H_
+#pragma once
 
 #include <cstddef>
 #include <string>
@@ -33,5 +32,3 @@ size_t DisplayWidth(std::string_view text);
 std::string DurationText(Duration duration);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_TEXT_H_

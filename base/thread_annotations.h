@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_THREAD_ANNOTATIONS_H_
-#define STRATA_BASE_THREAD_ANNOTATIONS_H_
+#pragma once
 
 // Lock annotations that clang checks (-Wthread-safety):
 //
@@ -58,5 +57,3 @@
 #define NO_THREAD_SAFETY_ANALYSIS \
   STRATA_THREAD_ANNOTATION(no_thread_safety_analysis)
 #endif
-
-#endif  // STRATA_BASE_THREAD_ANNOTATIONS_H_

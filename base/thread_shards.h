@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_THREAD_SHARDS_H_
-#define STRATA_BASE_THREAD_SHARDS_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -57,5 +56,3 @@ class ThreadShards {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_THREAD_SHARDS_H_

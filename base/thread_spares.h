@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_THREAD_SPARES_H_
-#define STRATA_BASE_THREAD_SPARES_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -39,5 +38,3 @@ class ThreadSpares {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_THREAD_SPARES_H_

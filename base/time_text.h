@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_TIME_TEXT_H_
-#define STRATA_BASE_TIME_TEXT_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -51,5 +50,3 @@ StatusOr<PointInTime> ParsePointInTime(std::string_view text, int64_t now,
                                        Tense tense);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_TIME_TEXT_H_

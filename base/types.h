@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_TYPES_H_
-#define STRATA_BASE_TYPES_H_
+#pragma once
 
 #include <cstdint>
 
@@ -14,5 +13,3 @@ using Term = TaggedInt<struct TermTag, uint64_t>;
 using ClusterId = TaggedInt<struct ClusterIdTag, uint64_t>;
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_TYPES_H_

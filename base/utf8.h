@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_UTF8_H_
-#define STRATA_BASE_UTF8_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -46,5 +45,3 @@ inline void AppendUtf8(uint32_t code, std::string* text) {
 }
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_UTF8_H_

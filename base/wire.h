@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_WIRE_H_
-#define STRATA_BASE_WIRE_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -140,5 +139,3 @@ class Reader {
 };
 
 }  // namespace strata::wire
-
-#endif  // STRATA_BASE_WIRE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_WIRE_FIELDS_H_
-#define STRATA_BASE_WIRE_FIELDS_H_
+#pragma once
 
 #include <bit>
 #include <cstddef>
@@ -361,5 +360,3 @@ template <typename Message>
 }
 
 }  // namespace strata::wire
-
-#endif  // STRATA_BASE_WIRE_FIELDS_H_

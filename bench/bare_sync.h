@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_BARE_SYNC_H_
-#define STRATA_BENCH_BARE_SYNC_H_
+#pragma once
 
 #include <benchmark/benchmark.h>
 
@@ -90,5 +89,3 @@ inline void CompareWithBare(Times& bare, Times& ours, benchmark::State* state) {
 }
 
 }  // namespace strata
-
-#endif  // STRATA_BENCH_BARE_SYNC_H_

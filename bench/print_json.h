@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_PRINT_JSON_H_
-#define STRATA_BENCH_PRINT_JSON_H_
+#pragma once
 
 #include <iostream>
 #include <nlohmann/json.hpp>
@@ -20,5 +19,3 @@ inline int PrintJson(const StatusOr<nlohmann::ordered_json>& result) {
 }
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_PRINT_JSON_H_

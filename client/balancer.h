@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_BALANCER_H_
-#define STRATA_CLIENT_BALANCER_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -88,5 +87,3 @@ class Balancer : public Channel {
 };
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_BALANCER_H_

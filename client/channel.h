@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_CHANNEL_H_
-#define STRATA_CLIENT_CHANNEL_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -144,5 +143,3 @@ Status CallbackWaitsError();
 Status ClosedError();
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_CHANNEL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_CONNECTION_H_
-#define STRATA_CLIENT_CONNECTION_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -77,5 +76,3 @@ class Connector {
 };
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_CONNECTION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_HTTP2_CALL_H_
-#define STRATA_CLIENT_HTTP2_CALL_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -103,5 +102,3 @@ class Http2Call {
 };
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_HTTP2_CALL_H_

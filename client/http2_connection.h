@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_HTTP2_CONNECTION_H_
-#define STRATA_CLIENT_HTTP2_CONNECTION_H_
+#pragma once
 
 #include <nghttp2/nghttp2.h>
 
@@ -104,5 +103,3 @@ class Http2Connection : public Connection,
 };
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_HTTP2_CONNECTION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_HTTP2_CONNECTOR_H_
-#define STRATA_CLIENT_HTTP2_CONNECTOR_H_
+#pragma once
 
 #include <memory>
 
@@ -20,5 +19,3 @@ StatusOr<std::unique_ptr<Connector>> NewHttp2Connector(
     rpc::IoThread* thread, const ClientOptions& options);
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_HTTP2_CONNECTOR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_HTTP2_STREAM_H_
-#define STRATA_CLIENT_HTTP2_STREAM_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -45,5 +44,3 @@ class Http2Stream : public Stream {
 };
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_HTTP2_STREAM_H_

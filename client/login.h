@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_LOGIN_H_
-#define STRATA_CLIENT_LOGIN_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -49,5 +48,3 @@ class Login {
 };
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_LOGIN_H_

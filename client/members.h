@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_MEMBERS_H_
-#define STRATA_CLIENT_MEMBERS_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -90,5 +89,3 @@ class Members {
 };
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_MEMBERS_H_

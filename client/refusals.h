@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_REFUSALS_H_
-#define STRATA_CLIENT_REFUSALS_H_
+#pragma once
 
 #include "base/status.h"
 
@@ -28,5 +27,3 @@ inline bool IsOutage(const Status& status) {
 }
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_REFUSALS_H_

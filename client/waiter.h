@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_WAITER_H_
-#define STRATA_CLIENT_WAITER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -45,5 +44,3 @@ inline void RunOnLoop(Loop* loop, const std::function<void()>& function) {
 }
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_WAITER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_AUTHOR_H_
-#define STRATA_DB_AUTHOR_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -59,5 +58,3 @@ struct Authorship {
 };
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_AUTHOR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_BATCH_TXN_H_
-#define STRATA_DB_BATCH_TXN_H_
+#pragma once
 
 #include "strata/requests.h"
 #include "strata/write_batch.h"
@@ -22,5 +21,3 @@ inline TxnRequest TxnOf(const WriteBatch& batch) {
 }
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_BATCH_TXN_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_CALL_KIND_H_
-#define STRATA_DB_CALL_KIND_H_
+#pragma once
 
 namespace strata::api {
 
@@ -11,5 +10,3 @@ enum class CallKind {
 };
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_CALL_KIND_H_

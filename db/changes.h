@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_CHANGES_H_
-#define STRATA_DB_CHANGES_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -99,5 +98,3 @@ auto RetryIfOvertaken(const Read& read) {
 }
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_CHANGES_H_

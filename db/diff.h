@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_DIFF_H_
-#define STRATA_DB_DIFF_H_
+#pragma once
 
 #include <algorithm>
 #include <memory>
@@ -26,5 +25,3 @@ StatusOr<KeyDiff> DecodeKeyDiff(std::string_view before,
                                 std::string_view after);
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_DIFF_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMULATED_CHANGES_H_
-#define STRATA_DB_EMULATED_CHANGES_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -19,5 +18,3 @@ StatusOr<std::unique_ptr<SelectedChanges>> EmulateChanges(
     WeakDb db, PlainChanges plain, StatusOr<ChangeQuery> query);
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_EMULATED_CHANGES_H_

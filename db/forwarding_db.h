@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_FORWARDING_DB_H_
-#define STRATA_DB_FORWARDING_DB_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -237,5 +236,3 @@ class ForwardingDb : public KeylessForwardingDb<Wrapper, Base> {
 };
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_FORWARDING_DB_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_GAPS_H_
-#define STRATA_DB_GAPS_H_
+#pragma once
 
 #include <functional>
 #include <vector>
@@ -42,5 +41,3 @@ StatusOr<std::vector<KeyBounds>> ListParts(
     const ChangeLister& changes = nullptr);
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_GAPS_H_

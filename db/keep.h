@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_KEEP_H_
-#define STRATA_DB_KEEP_H_
+#pragma once
 
 #include <functional>
 #include <utility>
@@ -47,5 +46,3 @@ inline bool IsFenced(Revision from, Revision to) {
 }
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_KEEP_H_

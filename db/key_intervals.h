@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_KEY_INTERVALS_H_
-#define STRATA_DB_KEY_INTERVALS_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -38,5 +37,3 @@ class KeyIntervals {
 };
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_KEY_INTERVALS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_LOCK_QUEUE_H_
-#define STRATA_DB_LOCK_QUEUE_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -58,5 +57,3 @@ inline RangeRequest KeysOnly(RangeRequest request) {
 }
 
 }  // namespace strata
-
-#endif  // STRATA_DB_LOCK_QUEUE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_READS_H_
-#define STRATA_DB_READS_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -49,5 +48,3 @@ StatusOr<std::vector<WatchedChange>> OrOldestVersion(
     Revision at);
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_READS_H_

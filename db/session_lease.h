@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_SESSION_LEASE_H_
-#define STRATA_DB_SESSION_LEASE_H_
+#pragma once
 
 #include <cstdint>
 #include <string_view>
@@ -37,5 +36,3 @@ inline bool IsLock(const KeyValue& kv) {
 }
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_SESSION_LEASE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_TIMED_VIEW_H_
-#define STRATA_DB_TIMED_VIEW_H_
+#pragma once
 
 #include "strata/read_view.h"
 #include "strata/types.h"
@@ -12,5 +11,3 @@ namespace strata::api {
 ReadView WithoutExpiredKeys(const ReadView& view, Timestamp time);
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_TIMED_VIEW_H_

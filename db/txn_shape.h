@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_TXN_SHAPE_H_
-#define STRATA_DB_TXN_SHAPE_H_
+#pragma once
 
 #include <memory>
 #include <variant>
@@ -33,5 +32,3 @@ inline Status CheckTxnShape(const TxnRequest& request, int depth = 0) {
 }
 
 }  // namespace strata
-
-#endif  // STRATA_DB_TXN_SHAPE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_UNPREFIXED_H_
-#define STRATA_DB_UNPREFIXED_H_
+#pragma once
 
 #include <string>
 
@@ -30,5 +29,3 @@ struct Unprefixed {
 };
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_UNPREFIXED_H_

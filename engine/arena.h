@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_ARENA_H_
-#define STRATA_ENGINE_ARENA_H_
+#pragma once
 
 #include <algorithm>
 #include <cstddef>
@@ -71,5 +70,3 @@ class Arena {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_ARENA_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BACKEND_H_
-#define STRATA_ENGINE_BACKEND_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -232,5 +231,3 @@ class Backend {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_BACKEND_H_

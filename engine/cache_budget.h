@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_CACHE_BUDGET_H_
-#define STRATA_ENGINE_CACHE_BUDGET_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -63,5 +62,3 @@ class CacheBudget {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_CACHE_BUDGET_H_

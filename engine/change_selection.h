@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_CHANGE_SELECTION_H_
-#define STRATA_ENGINE_CHANGE_SELECTION_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -86,5 +85,3 @@ struct ChangePosition {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_CHANGE_SELECTION_H_

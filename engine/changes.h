@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_CHANGES_H_
-#define STRATA_ENGINE_CHANGES_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -49,5 +48,3 @@ struct ChangeList {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_CHANGES_H_

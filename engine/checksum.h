@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_CHECKSUM_H_
-#define STRATA_ENGINE_CHECKSUM_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -38,5 +37,3 @@ inline uint64_t DecodeChecksum(std::string_view record, LogIndex index,
 }
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_CHECKSUM_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_CONVERTIBLE_H_
-#define STRATA_ENGINE_CONVERTIBLE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -73,5 +72,3 @@ class SummedView {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_CONVERTIBLE_H_

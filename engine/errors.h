@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_ERRORS_H_
-#define STRATA_ENGINE_ERRORS_H_
+#pragma once
 
 #include "base/etcd_errors.h"
 #include "base/status.h"
@@ -17,5 +16,3 @@ inline Status LeaseTtlTooLarge() {
 }
 
 }  // namespace strata::errors
-
-#endif  // STRATA_ENGINE_ERRORS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_FORWARDING_BACKEND_H_
-#define STRATA_ENGINE_FORWARDING_BACKEND_H_
+#pragma once
 
 #include <memory>
 #include <utility>
@@ -34,5 +33,3 @@ class ForwardingBackend : public Backend {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_FORWARDING_BACKEND_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_HISTORY_GAP_H_
-#define STRATA_ENGINE_HISTORY_GAP_H_
+#pragma once
 
 #include "base/status.h"
 #include "engine/errors.h"
@@ -11,5 +10,3 @@ namespace strata::errors {
 Status NotKept(const HistoryGap& gap);
 
 }  // namespace strata::errors
-
-#endif  // STRATA_ENGINE_HISTORY_GAP_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_REQUESTS_H_
-#define STRATA_ENGINE_KEEP_REQUESTS_H_
+#pragma once
 
 #include <algorithm>
 #include <cstdint>
@@ -112,5 +111,3 @@ inline PurgeRequest RequestFor(const std::vector<PurgedName>& names) {
 }
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEEP_REQUESTS_H_

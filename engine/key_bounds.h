@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEY_BOUNDS_H_
-#define STRATA_ENGINE_KEY_BOUNDS_H_
+#pragma once
 
 #include <algorithm>
 #include <string>
@@ -83,5 +82,3 @@ struct KeyBounds {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_ENGINE_KEY_BOUNDS_H_

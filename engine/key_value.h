@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEY_VALUE_H_
-#define STRATA_ENGINE_KEY_VALUE_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -87,5 +86,3 @@ bool SplitAtValue(std::string_view bytes, std::string_view* before,
                   std::string_view* after);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEY_VALUE_H_

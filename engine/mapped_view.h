@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_MAPPED_VIEW_H_
-#define STRATA_ENGINE_MAPPED_VIEW_H_
+#pragma once
 
 #include <cstddef>
 #include <span>
@@ -48,5 +47,3 @@ class MappedView : public View {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_MAPPED_VIEW_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_META_H_
-#define STRATA_ENGINE_META_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -45,5 +44,3 @@ inline std::string EncodeNumber(uint64_t number) {
 }
 
 }  // namespace strata::engine::meta
-
-#endif  // STRATA_ENGINE_META_H_

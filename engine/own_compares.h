@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_OWN_COMPARES_H_
-#define STRATA_ENGINE_OWN_COMPARES_H_
+#pragma once
 
 #include <cstdint>
 
@@ -27,5 +26,3 @@ inline Compare AtLeast(CompareTarget target, KeyRange range, int64_t number) {
 }
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_OWN_COMPARES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_REQUESTS_H_
-#define STRATA_ENGINE_REQUESTS_H_
+#pragma once
 
 #include "base/types.h"
 #include "strata/requests.h"
@@ -14,5 +13,3 @@ struct HashKvResult {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_REQUESTS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_RESIDENCE_H_
-#define STRATA_ENGINE_RESIDENCE_H_
+#pragma once
 
 #include <cstdint>
 
@@ -26,5 +25,3 @@ struct Residence {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_RESIDENCE_H_

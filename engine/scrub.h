@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_SCRUB_H_
-#define STRATA_ENGINE_SCRUB_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -16,5 +15,3 @@ struct ScrubStats {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_SCRUB_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_SHRINK_H_
-#define STRATA_ENGINE_SHRINK_H_
+#pragma once
 
 #include <cstdint>
 
@@ -16,5 +15,3 @@ struct OldReader {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_SHRINK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_SORT_ORDER_H_
-#define STRATA_ENGINE_SORT_ORDER_H_
+#pragma once
 
 #include "strata/requests.h"
 
@@ -24,5 +23,3 @@ inline bool SortsBefore(SortTarget target, const KeyValue& a,
 }
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_SORT_ORDER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STAMP_H_
-#define STRATA_ENGINE_STAMP_H_
+#pragma once
 
 #include <algorithm>
 #include <chrono>
@@ -54,5 +53,3 @@ struct Stamp {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STAMP_H_

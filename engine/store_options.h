@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_OPTIONS_H_
-#define STRATA_ENGINE_STORE_OPTIONS_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -108,5 +107,3 @@ struct StoreOptions {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_OPTIONS_H_

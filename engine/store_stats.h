@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_STATS_H_
-#define STRATA_ENGINE_STORE_STATS_H_
+#pragma once
 
 #include <cstdint>
 
@@ -42,5 +41,3 @@ struct HashResult {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_STATS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_TIME_BOUNDS_H_
-#define STRATA_ENGINE_TIME_BOUNDS_H_
+#pragma once
 
 #include "base/status.h"
 #include "base/types.h"
@@ -19,5 +18,3 @@ struct TimeBounds {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_TIME_BOUNDS_H_

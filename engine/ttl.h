@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_TTL_H_
-#define STRATA_ENGINE_TTL_H_
+#pragma once
 
 #include <algorithm>
 #include <cstdint>
@@ -46,5 +45,3 @@ inline bool HasTtl(const TxnRequest& txn) {
 }
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_TTL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_TXN_WRITES_H_
-#define STRATA_ENGINE_TXN_WRITES_H_
+#pragma once
 
 #include <algorithm>
 #include <memory>
@@ -32,5 +31,3 @@ inline bool HasChanged(const TxnResult& result) {
 }
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_TXN_WRITES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_ARCHIVE_METHODS_H_
-#define STRATA_MEMBER_ARCHIVE_METHODS_H_
+#pragma once
 
 #include <vector>
 
@@ -15,5 +14,3 @@ void AddArchiveMethods(archive::Service* service, server::Node* node,
                        std::vector<rpc::UnaryMethod>* methods);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_ARCHIVE_METHODS_H_

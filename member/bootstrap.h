@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_BOOTSTRAP_H_
-#define STRATA_MEMBER_BOOTSTRAP_H_
+#pragma once
 
 #include <string>
 
@@ -26,5 +25,3 @@ std::string PeerServerName(const BootstrapOptions& flags,
                            const rpc::TlsOptions& tls);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_BOOTSTRAP_H_

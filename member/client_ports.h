@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CLIENT_PORTS_H_
-#define STRATA_MEMBER_CLIENT_PORTS_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -117,5 +116,3 @@ class ClientPorts {
 };
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_CLIENT_PORTS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CLUSTER_DB_H_
-#define STRATA_MEMBER_CLUSTER_DB_H_
+#pragma once
 
 #include <atomic>
 #include <string>
@@ -76,5 +75,3 @@ class ClusterDb final : public embed::NodeDb {
 };
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_CLUSTER_DB_H_

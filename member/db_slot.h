@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_DB_SLOT_H_
-#define STRATA_MEMBER_DB_SLOT_H_
+#pragma once
 
 #include <memory>
 
@@ -42,5 +41,3 @@ class DbSlot {
 };
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_DB_SLOT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_ERASE_METHOD_H_
-#define STRATA_MEMBER_ERASE_METHOD_H_
+#pragma once
 
 #include "archive/writer/service.h"
 #include "rpc/api/unary.h"
@@ -16,5 +15,3 @@ rpc::UnaryMethod EraseMethod(server::Node* node, archive::Service* archiver,
                              const AuditOptions& audit);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_ERASE_METHOD_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_FIRST_DATA_H_
-#define STRATA_MEMBER_FIRST_DATA_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -74,5 +73,3 @@ class FirstData {
 };
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_FIRST_DATA_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_GUARDED_MEMBER_H_
-#define STRATA_MEMBER_GUARDED_MEMBER_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -18,5 +17,3 @@ StatusOr<std::unique_ptr<Member>> StartGuarded(std::string directory,
                                                LaunchMember launch);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_GUARDED_MEMBER_H_

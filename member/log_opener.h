@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_LOG_OPENER_H_
-#define STRATA_MEMBER_LOG_OPENER_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -76,5 +75,3 @@ class LogOpener {
 };
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_LOG_OPENER_H_

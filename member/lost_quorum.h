@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_LOST_QUORUM_H_
-#define STRATA_MEMBER_LOST_QUORUM_H_
+#pragma once
 
 #include <functional>
 #include <vector>
@@ -37,5 +36,3 @@ void WatchQuorum(const QuorumDeps& deps, Loop* loop);
 rpc::UnaryMethod RecoverMethod(const QuorumDeps& deps);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_LOST_QUORUM_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_MEMBER_OPTIONS_H_
-#define STRATA_MEMBER_MEMBER_OPTIONS_H_
+#pragma once
 
 #include <string>
 
@@ -23,5 +22,3 @@ StatusOr<ServerOptions> ToServerOptions(const std::string& directory,
 StatusOr<std::string> ParseMemberUrl(const std::string& url);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_MEMBER_OPTIONS_H_

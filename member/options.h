@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_OPTIONS_H_
-#define STRATA_MEMBER_OPTIONS_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -127,5 +126,3 @@ void FitToMachine(ServerOptions* options);
 int64_t MinLeaseTtlSeconds(const server::NodeOptions& node);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_OPTIONS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_ORDERS_H_
-#define STRATA_MEMBER_ORDERS_H_
+#pragma once
 
 #include "base/logger.h"
 #include "base/status.h"
@@ -35,5 +34,3 @@ StatusOr<ServerOptions> WithOrder(ServerOptions options,
                                   const server::rejoin::RecoverRequest& order);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_ORDERS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_OWN_ARCHIVE_H_
-#define STRATA_MEMBER_OWN_ARCHIVE_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -48,5 +47,3 @@ class OwnArchive {
 };
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_OWN_ARCHIVE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_PEER_PORT_H_
-#define STRATA_MEMBER_PEER_PORT_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -93,5 +92,3 @@ class PeerPort {
 };
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_PEER_PORT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_READINESS_H_
-#define STRATA_MEMBER_READINESS_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -38,5 +37,3 @@ class Readiness {
 };
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_READINESS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_REJOIN_H_
-#define STRATA_MEMBER_REJOIN_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -36,5 +35,3 @@ StatusOr<std::unique_ptr<Server>> StartWithRejoin(ServerOptions options,
                                                   StartOnce start_once);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_REJOIN_H_

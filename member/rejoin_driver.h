@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_REJOIN_DRIVER_H_
-#define STRATA_MEMBER_REJOIN_DRIVER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -44,5 +43,3 @@ class RejoinDriver {
 };
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_REJOIN_DRIVER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_RESUMING_WATCH_H_
-#define STRATA_MEMBER_RESUMING_WATCH_H_
+#pragma once
 
 #include <memory>
 
@@ -15,5 +14,3 @@ StatusOr<std::unique_ptr<WatchReader>> NewResumingWatch(
     std::shared_ptr<const DbSlot> slot, const WatchRequest& request);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_RESUMING_WATCH_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_SERVER_H_
-#define STRATA_MEMBER_SERVER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -91,5 +90,3 @@ class Server {
 };
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_SERVER_H_

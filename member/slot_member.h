@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_SLOT_MEMBER_H_
-#define STRATA_MEMBER_SLOT_MEMBER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -86,5 +85,3 @@ class SlotMember : public api::ForwardingDb<SlotMember, Member> {
 };
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_SLOT_MEMBER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_SOLE_FOUNDER_H_
-#define STRATA_MEMBER_SOLE_FOUNDER_H_
+#pragma once
 
 #include <functional>
 
@@ -30,5 +29,3 @@ std::function<void(const rpc::HttpRequest&)> WatchForOldPeers(
     std::function<void(const Status&)> on_fatal);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_SOLE_FOUNDER_H_

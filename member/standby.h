@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_STANDBY_H_
-#define STRATA_MEMBER_STANDBY_H_
+#pragma once
 
 #include <memory>
 
@@ -20,5 +19,3 @@ StatusOr<std::unique_ptr<Server>> StartWithStandby(ServerOptions options,
 Status CheckStandby(const ServerOptions& options);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_STANDBY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_STANDBY_SERVICE_H_
-#define STRATA_MEMBER_STANDBY_SERVICE_H_
+#pragma once
 
 #include <functional>
 #include <optional>
@@ -50,5 +49,3 @@ struct StandbyService final : ServerExtension {
 };
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_STANDBY_SERVICE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_START_CHECKS_H_
-#define STRATA_MEMBER_START_CHECKS_H_
+#pragma once
 
 #include "base/status.h"
 #include "member/options.h"
@@ -15,5 +14,3 @@ Status CheckDirectoryFits(const ServerOptions& options);
 Status NoteArchiveGivenUp(const ServerOptions& options);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_START_CHECKS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_STATUS_ERRORS_H_
-#define STRATA_MEMBER_STATUS_ERRORS_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -16,5 +15,3 @@ void AddStatusError(const std::function<std::string()>& text,
                     std::vector<rpc::UnaryMethod>* methods);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_STATUS_ERRORS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_STUCK_CALLS_H_
-#define STRATA_MEMBER_STUCK_CALLS_H_
+#pragma once
 
 #include <vector>
 
@@ -30,5 +29,3 @@ void EndWatchesWhileStuck(const StallWatch* stalls, const server::Node* node,
                           Loop* timer, std::vector<rpc::StreamMethod>* streams);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_STUCK_CALLS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_TENANT_METHODS_H_
-#define STRATA_MEMBER_TENANT_METHODS_H_
+#pragma once
 
 #include <vector>
 
@@ -13,5 +12,3 @@ void AddTenantMethods(server::Node* node,
                       std::vector<rpc::UnaryMethod>* methods);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_TENANT_METHODS_H_

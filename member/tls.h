@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_TLS_H_
-#define STRATA_MEMBER_TLS_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -50,5 +49,3 @@ StatusOr<std::unique_ptr<rpc::TlsContext>> OpenPeerTls(
     int64_t wall_now, Logger* logger);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_TLS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_URLS_H_
-#define STRATA_MEMBER_URLS_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -29,5 +28,3 @@ StatusOr<std::vector<ListenUrl>> ParseListenUrls(
     const std::vector<std::string>& urls);
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_URLS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_WAITING_PORTS_H_
-#define STRATA_MEMBER_WAITING_PORTS_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -48,5 +47,3 @@ class WaitingPorts {
 };
 
 }  // namespace strata::member
-
-#endif  // STRATA_MEMBER_WAITING_PORTS_H_

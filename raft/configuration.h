@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_CONFIGURATION_H_
-#define STRATA_RAFT_CONFIGURATION_H_
+#pragma once
 
 #include <string>
 
@@ -46,5 +45,3 @@ StatusOr<Configuration> ChangedBy(const Configuration& now,
 std::string ToString(const Configuration& configuration);
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_CONFIGURATION_H_

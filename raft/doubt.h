@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_DOUBT_H_
-#define STRATA_RAFT_DOUBT_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -60,5 +59,3 @@ class Doubt {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_DOUBT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_ENTRY_VIEW_H_
-#define STRATA_RAFT_ENTRY_VIEW_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -50,5 +49,3 @@ inline std::optional<EntryView> ViewEntry(std::string_view bytes) {
 }
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_ENTRY_VIEW_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_LOG_H_
-#define STRATA_RAFT_LOG_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -142,5 +141,3 @@ class Log {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_LOG_H_

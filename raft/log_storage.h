@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_LOG_STORAGE_H_
-#define STRATA_RAFT_LOG_STORAGE_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -48,5 +47,3 @@ class LogStorage {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_LOG_STORAGE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_MESSAGE_H_
-#define STRATA_RAFT_MESSAGE_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -75,5 +74,3 @@ std::string EncodeMessage(const Message& message);
 StatusOr<Message> DecodeMessage(std::string_view bytes);
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_MESSAGE_H_

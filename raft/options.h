@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_OPTIONS_H_
-#define STRATA_RAFT_OPTIONS_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -119,5 +118,3 @@ struct Output {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_OPTIONS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_PROGRESS_H_
-#define STRATA_RAFT_PROGRESS_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -111,5 +110,3 @@ class Progress {
 std::string ToString(const Progress& progress);
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_PROGRESS_H_

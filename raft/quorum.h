@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_QUORUM_H_
-#define STRATA_RAFT_QUORUM_H_
+#pragma once
 
 #include <algorithm>
 #include <array>
@@ -111,5 +110,3 @@ struct JointVoters {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_QUORUM_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_RAFT_H_
-#define STRATA_RAFT_RAFT_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -278,5 +277,3 @@ class Raft {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_RAFT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_READ_INDEX_H_
-#define STRATA_RAFT_READ_INDEX_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -110,5 +109,3 @@ class LocalReads {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_READ_INDEX_H_

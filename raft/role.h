@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_ROLE_H_
-#define STRATA_RAFT_ROLE_H_
+#pragma once
 
 #include <algorithm>
 #include <cstdint>
@@ -79,5 +78,3 @@ struct Leader {
 using Role = std::variant<Follower, Candidate, Leader>;
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_ROLE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_TYPES_H_
-#define STRATA_RAFT_TYPES_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -145,5 +144,3 @@ StatusOr<Snapshot> DecodeSnapshot(std::string_view bytes);
 StatusOr<ConfChangeV2> DecodeConfChangeEntry(const Entry& entry);
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_TYPES_H_

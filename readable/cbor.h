@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_CBOR_H_
-#define STRATA_READABLE_CBOR_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -16,5 +15,3 @@ std::optional<Tree> DecodeCbor(std::string_view bytes);
 void AppendCbor(const Tree& tree, std::string* out);  // likewise
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_CBOR_H_

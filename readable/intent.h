@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_INTENT_H_
-#define STRATA_READABLE_INTENT_H_
+#pragma once
 
 #include <optional>
 
@@ -61,5 +60,3 @@ inline bool FollowsOwner(const Tree& object) {
 bool IsSystemMade(const Tree& object);
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_INTENT_H_

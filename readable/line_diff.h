@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_LINE_DIFF_H_
-#define STRATA_READABLE_LINE_DIFF_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -36,5 +35,3 @@ Lines SplitLines(std::string_view text);
 std::vector<LineEdit> DiffLines(const Lines& before, const Lines& after);
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_LINE_DIFF_H_

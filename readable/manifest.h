@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_MANIFEST_H_
-#define STRATA_READABLE_MANIFEST_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -25,5 +24,3 @@ StatusOr<Manifest> ManifestOf(std::string_view value);
 StatusOr<Manifest> UpdateOf(std::string_view value, int64_t resource_version);
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_MANIFEST_H_

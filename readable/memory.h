@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_MEMORY_H_
-#define STRATA_READABLE_MEMORY_H_
+#pragma once
 
 #include <cstddef>
 #include <string_view>
@@ -20,5 +19,3 @@ size_t MemoryToPatch(std::string_view before, std::string_view after);
 size_t MemoryToCompare(std::string_view before, std::string_view after);
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_MEMORY_H_

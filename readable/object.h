@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_OBJECT_H_
-#define STRATA_READABLE_OBJECT_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -60,5 +59,3 @@ bool IsSecret(const Tree& object);
 void HideSecretValues(const Tree& previous, Tree* secret);
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_OBJECT_H_

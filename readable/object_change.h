@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_OBJECT_CHANGE_H_
-#define STRATA_READABLE_OBJECT_CHANGE_H_
+#pragma once
 
 #include <string>
 
@@ -32,5 +31,3 @@ bool IsFolded(const ObjectSelector& objects, std::string_view key,
               const ObjectChange& change);
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_OBJECT_CHANGE_H_

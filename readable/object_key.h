@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_OBJECT_KEY_H_
-#define STRATA_READABLE_OBJECT_KEY_H_
+#pragma once
 
 #include <array>
 #include <optional>
@@ -73,5 +72,3 @@ std::optional<ObjectKey> ParseObjectKey(std::string_view root,
                                         std::string_view key);
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_OBJECT_KEY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_OBJECT_SELECTOR_H_
-#define STRATA_READABLE_OBJECT_SELECTOR_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -60,5 +59,3 @@ class ObjectSelector {
 std::string KubectlName(const ObjectKey& key);
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_OBJECT_SELECTOR_H_

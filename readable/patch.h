@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_PATCH_H_
-#define STRATA_READABLE_PATCH_H_
+#pragma once
 
 #include <string>
 
@@ -15,5 +14,3 @@ std::string Patch(OptionalValue before, OptionalValue after,
                   Reveal reveal = {});
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_PATCH_H_

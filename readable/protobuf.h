@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_PROTOBUF_H_
-#define STRATA_READABLE_PROTOBUF_H_
+#pragma once
 
 #include <optional>
 #include <string_view>
@@ -23,5 +22,3 @@ std::optional<Tree> DecodeEnvelope(std::string_view envelope,
                                    const Schema& schema);
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_PROTOBUF_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_SCHEMA_H_
-#define STRATA_READABLE_SCHEMA_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -49,5 +48,3 @@ class Schema {
 std::string_view GeneratedSchema();
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_SCHEMA_H_

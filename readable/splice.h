@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_SPLICE_H_
-#define STRATA_READABLE_SPLICE_H_
+#pragma once
 
 #include <span>
 #include <string>
@@ -29,5 +28,3 @@ std::string SpliceEnvelope(const Tree& object,
                            std::span<const Original> originals);
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_SPLICE_H_

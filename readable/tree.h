@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_TREE_H_
-#define STRATA_READABLE_TREE_H_
+#pragma once
 
 #include <cstddef>
 #include <nlohmann/json.hpp>
@@ -46,5 +45,3 @@ inline bool IsNumbered(std::string_view name) {
 }
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_TREE_H_

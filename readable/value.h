@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_VALUE_H_
-#define STRATA_READABLE_VALUE_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -43,5 +42,3 @@ std::string OpaqueText(Rendered::Form form, OptionalValue before,
                        OptionalValue after);
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_VALUE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_READABLE_YAML_H_
-#define STRATA_READABLE_YAML_H_
+#pragma once
 
 #include <string>
 
@@ -13,5 +12,3 @@ namespace strata::readable {
 std::string YamlText(const Tree& object);
 
 }  // namespace strata::readable
-
-#endif  // STRATA_READABLE_YAML_H_

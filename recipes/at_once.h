@@ -1,5 +1,4 @@
-#ifndef STRATA_RECIPES_AT_ONCE_H_
-#define STRATA_RECIPES_AT_ONCE_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -35,5 +34,3 @@ StatusOr<std::unique_ptr<WatchReader>> WatchAtOnce(Db* db,
                                                    const WatchRequest& request);
 
 }  // namespace strata
-
-#endif  // STRATA_RECIPES_AT_ONCE_H_

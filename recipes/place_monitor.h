@@ -1,5 +1,4 @@
-#ifndef STRATA_RECIPES_PLACE_MONITOR_H_
-#define STRATA_RECIPES_PLACE_MONITOR_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -68,5 +67,3 @@ class PlaceMonitor : public std::enable_shared_from_this<PlaceMonitor> {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_RECIPES_PLACE_MONITOR_H_

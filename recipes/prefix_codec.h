@@ -1,5 +1,4 @@
-#ifndef STRATA_RECIPES_PREFIX_CODEC_H_
-#define STRATA_RECIPES_PREFIX_CODEC_H_
+#pragma once
 
 #include <deque>
 #include <string>
@@ -48,5 +47,3 @@ StatusOr<DeleteRangeResult> CutPrefix(size_t size, DeleteRangeResult result);
 StatusOr<TxnResult> CutPrefix(size_t size, TxnResult result);
 
 }  // namespace strata
-
-#endif  // STRATA_RECIPES_PREFIX_CODEC_H_

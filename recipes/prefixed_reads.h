@@ -1,5 +1,4 @@
-#ifndef STRATA_RECIPES_PREFIXED_READS_H_
-#define STRATA_RECIPES_PREFIXED_READS_H_
+#pragma once
 
 #include <cstddef>
 #include <string_view>
@@ -30,5 +29,3 @@ Status WithOwnHint(const Status& status, const Db& prefixed,
                    const GapOptions& keys);
 
 }  // namespace strata
-
-#endif  // STRATA_RECIPES_PREFIXED_READS_H_

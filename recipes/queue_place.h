@@ -1,5 +1,4 @@
-#ifndef STRATA_RECIPES_QUEUE_PLACE_H_
-#define STRATA_RECIPES_QUEUE_PLACE_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -82,5 +81,3 @@ class QueuePlace {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_RECIPES_QUEUE_PLACE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RECIPES_SESSION_CORE_H_
-#define STRATA_RECIPES_SESSION_CORE_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -125,5 +124,3 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_RECIPES_SESSION_CORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_ADDRESS_CHECK_H_
-#define STRATA_RPC_ADDRESS_CHECK_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -46,5 +45,3 @@ class AddressCheck {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_ADDRESS_CHECK_H_

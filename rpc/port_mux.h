@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PORT_MUX_H_
-#define STRATA_RPC_PORT_MUX_H_
+#pragma once
 
 #include <chrono>
 #include <memory>
@@ -68,5 +67,3 @@ class PortMux {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_PORT_MUX_H_

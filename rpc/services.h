@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_SERVICES_H_
-#define STRATA_RPC_SERVICES_H_
+#pragma once
 
 #include <memory>
 #include <vector>
@@ -84,5 +83,3 @@ class Services {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_SERVICES_H_

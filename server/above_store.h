@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_ABOVE_STORE_H_
-#define STRATA_SERVER_ABOVE_STORE_H_
+#pragma once
 
 #include <string>
 
@@ -14,5 +13,3 @@ namespace strata::server {
 Status CheckNotAboveStore(Env* env, const std::string& directory);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_ABOVE_STORE_H_

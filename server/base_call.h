@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_BASE_CALL_H_
-#define STRATA_SERVER_BASE_CALL_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -37,5 +36,3 @@ void Fields(auto& io, server::BaseCall& m) {
 }
 
 }  // namespace strata::wire
-
-#endif  // STRATA_SERVER_BASE_CALL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_ERRORS_H_
-#define STRATA_SERVER_ERRORS_H_
+#pragma once
 
 #include <string>
 
@@ -121,5 +120,3 @@ inline Status InvalidAuthManagement() {
 inline Status AuthOldRevision() { return EtcdError(Reason::kAuthOldRevision); }
 
 }  // namespace strata::errors
-
-#endif  // STRATA_SERVER_ERRORS_H_

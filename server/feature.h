@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_FEATURE_H_
-#define STRATA_SERVER_FEATURE_H_
+#pragma once
 
 #include <string>
 
@@ -25,5 +24,3 @@ inline Status Unsupported(Feature feature, const std::string& why) {
 }
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_FEATURE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LAYOUT_H_
-#define STRATA_SERVER_LAYOUT_H_
+#pragma once
 
 #include <string>
 
@@ -68,5 +67,3 @@ inline std::string NextToLog(const std::string& wal_dir, const char* entry) {
 }
 
 }  // namespace strata::server::layout
-
-#endif  // STRATA_SERVER_LAYOUT_H_

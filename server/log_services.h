@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LOG_SERVICES_H_
-#define STRATA_SERVER_LOG_SERVICES_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -38,5 +37,3 @@ class LogServices {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_LOG_SERVICES_H_

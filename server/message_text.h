@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MESSAGE_TEXT_H_
-#define STRATA_SERVER_MESSAGE_TEXT_H_
+#pragma once
 
 #include <google/protobuf/message.h>
 #include <google/protobuf/text_format.h>
@@ -20,5 +19,3 @@ inline std::string MessageText(const google::protobuf::Message& message) {
 }
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MESSAGE_TEXT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_OPTIONS_H_
-#define STRATA_SERVER_OPTIONS_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -250,5 +249,3 @@ struct NodeDeps {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_OPTIONS_H_

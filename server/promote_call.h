@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_PROMOTE_CALL_H_
-#define STRATA_SERVER_PROMOTE_CALL_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -60,5 +59,3 @@ void Fields(auto& io, server::PromoteResponse& m) {
 }
 
 }  // namespace strata::wire
-
-#endif  // STRATA_SERVER_PROMOTE_CALL_H_

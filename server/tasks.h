@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TASKS_H_
-#define STRATA_SERVER_TASKS_H_
+#pragma once
 
 #include <atomic>
 #include <memory>
@@ -51,5 +50,3 @@ class Tasks {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_TASKS_H_

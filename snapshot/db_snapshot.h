@@ -1,5 +1,4 @@
-#ifndef STRATA_SNAPSHOT_DB_SNAPSHOT_H_
-#define STRATA_SNAPSHOT_DB_SNAPSHOT_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -56,5 +55,3 @@ Status WriteDbSnapshotFile(Env* env, const std::string& path,
 StatusOr<uint64_t> VerifyDbSnapshotFile(Env* env, const std::string& path);
 
 }  // namespace strata::snapshot
-
-#endif  // STRATA_SNAPSHOT_DB_SNAPSHOT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SNAPSHOT_GO_JSON_H_
-#define STRATA_SNAPSHOT_GO_JSON_H_
+#pragma once
 
 #include <nlohmann/json.hpp>
 #include <string>
@@ -41,5 +40,3 @@ bool ReadString(const OrderedJson* field, std::string* out);
 bool ReadStrings(const OrderedJson* field, std::vector<std::string>* out);
 
 }  // namespace strata::snapshot
-
-#endif  // STRATA_SNAPSHOT_GO_JSON_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SNAPSHOT_MEMBER_JSON_H_
-#define STRATA_SNAPSHOT_MEMBER_JSON_H_
+#pragma once
 
 #include "base/status.h"
 #include "snapshot/go_json.h"
@@ -17,5 +16,3 @@ void AddAttributes(const MemberRecord& member, OrderedJson* json);
 Status ReadMemberFields(const OrderedJson& json, MemberRecord* member);
 
 }  // namespace strata::snapshot
-
-#endif  // STRATA_SNAPSHOT_MEMBER_JSON_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SNAPSHOT_SNAP_FILE_H_
-#define STRATA_SNAPSHOT_SNAP_FILE_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -100,5 +99,3 @@ std::string EncodeAttributesJson(const std::string& name,
                                  const std::vector<std::string>& client_urls);
 
 }  // namespace strata::snapshot
-
-#endif  // STRATA_SNAPSHOT_SNAP_FILE_H_

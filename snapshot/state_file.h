@@ -1,5 +1,4 @@
-#ifndef STRATA_SNAPSHOT_STATE_FILE_H_
-#define STRATA_SNAPSHOT_STATE_FILE_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -80,5 +79,3 @@ class StateChecker {
 };
 
 }  // namespace strata::snapshot
-
-#endif  // STRATA_SNAPSHOT_STATE_FILE_H_

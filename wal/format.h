@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_FORMAT_H_
-#define STRATA_WAL_FORMAT_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -139,5 +138,3 @@ std::string EncodeSnapshot(const WalSnapshot& snapshot);
 StatusOr<WalSnapshot> DecodeSnapshot(std::string_view bytes);
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_FORMAT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_KINDS_H_
-#define STRATA_WAL_KINDS_H_
+#pragma once
 
 #include <string_view>
 
@@ -16,5 +15,3 @@ inline bool IsStoreLog(std::string_view metadata) {
 }
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_KINDS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_LIVE_LOG_H_
-#define STRATA_WAL_LIVE_LOG_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -50,5 +49,3 @@ StatusOr<bool> StillEndsAt(Env* env, const std::string& directory,
                            const LogEnd& end);
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_LIVE_LOG_H_

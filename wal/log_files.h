@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_LOG_FILES_H_
-#define STRATA_WAL_LOG_FILES_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -70,5 +69,3 @@ StatusOr<LockedLog> LockLog(Env* env, const std::string& directory,
                             OpenMode mode);
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_LOG_FILES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_LOG_SPACE_H_
-#define STRATA_WAL_LOG_SPACE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -40,5 +39,3 @@ class LogSpace {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_WAL_LOG_SPACE_H_

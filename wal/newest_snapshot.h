@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_NEWEST_SNAPSHOT_H_
-#define STRATA_WAL_NEWEST_SNAPSHOT_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -17,5 +16,3 @@ StatusOr<std::unique_ptr<Wal>> OpenAtNewestSnapshot(
     Logger* logger, WalSnapshot* start, WalContent* content);
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_NEWEST_SNAPSHOT_H_

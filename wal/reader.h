@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_READER_H_
-#define STRATA_WAL_READER_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -111,5 +110,3 @@ class WalReader {
 };
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_READER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_RECOVERY_H_
-#define STRATA_WAL_RECOVERY_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -74,5 +73,3 @@ StatusOr<LogImage> ReadLog(LogFiles files, const WalSnapshot& start,
                            const EntryFilter& filter = {});
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_RECOVERY_H_

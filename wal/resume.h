@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_RESUME_H_
-#define STRATA_WAL_RESUME_H_
+#pragma once
 
 #include <memory>
 
@@ -20,5 +19,3 @@ StatusOr<std::unique_ptr<Writer>> ResumeLog(LockedLog log, LogImage* image,
                                             Logger* logger);
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_RESUME_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_SALVAGE_H_
-#define STRATA_WAL_SALVAGE_H_
+#pragma once
 
 #include <cstddef>
 #include <functional>
@@ -23,5 +22,3 @@ Status SalvageSegment(const LogFiles& files, size_t segment,
                       std::string* torn_end = nullptr);
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_SALVAGE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_SEGMENT_PREPARER_H_
-#define STRATA_WAL_SEGMENT_PREPARER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -102,5 +101,3 @@ class SegmentPreparer {
 };
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_SEGMENT_PREPARER_H_

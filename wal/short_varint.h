@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_SHORT_VARINT_H_
-#define STRATA_WAL_SHORT_VARINT_H_
+#pragma once
 
 #include <bit>
 #include <cstdint>
@@ -29,5 +28,3 @@ inline const char* LoadLengthVarint(const char* at, uint64_t* value) {
 }
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_SHORT_VARINT_H_

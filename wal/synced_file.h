@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_SYNCED_FILE_H_
-#define STRATA_WAL_SYNCED_FILE_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -58,5 +57,3 @@ class SyncedFile {
 };
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_SYNCED_FILE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_TAIL_H_
-#define STRATA_WAL_TAIL_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -36,5 +35,3 @@ uint64_t ConfirmedBytes(std::string_view segment, uint64_t offset);
 bool HasWrongLength(std::string_view segment, uint64_t offset);
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_TAIL_H_

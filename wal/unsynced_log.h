@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_UNSYNCED_LOG_H_
-#define STRATA_WAL_UNSYNCED_LOG_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -80,5 +79,3 @@ Status SyncSegments(Env* env, const std::string& directory);
 Status RemoveUnsyncedMarker(Env* env, const std::string& directory);
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_UNSYNCED_LOG_H_

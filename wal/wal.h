@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_WAL_H_
-#define STRATA_WAL_WAL_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -202,5 +201,3 @@ class Wal {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_WAL_WAL_H_

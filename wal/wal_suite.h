@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_WAL_SUITE_H_
-#define STRATA_WAL_WAL_SUITE_H_
+#pragma once
 
 #include <algorithm>
 #include <functional>
@@ -117,5 +116,3 @@ struct Ledger {
 };
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_WAL_SUITE_H_

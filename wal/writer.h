@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_WRITER_H_
-#define STRATA_WAL_WRITER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -191,5 +190,3 @@ class Writer final : public Wal, public DeferrableLog {
 };
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_WRITER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_ZERO_FILL_H_
-#define STRATA_WAL_ZERO_FILL_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -84,5 +83,3 @@ class ZeroFill : public std::enable_shared_from_this<ZeroFill> {
 };
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_ZERO_FILL_H_

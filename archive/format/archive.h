@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_FORMAT_ARCHIVE_H_
-#define STRATA_ARCHIVE_FORMAT_ARCHIVE_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -132,5 +131,3 @@ class Archive {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_FORMAT_ARCHIVE_H_

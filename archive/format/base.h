@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_FORMAT_BASE_H_
-#define STRATA_ARCHIVE_FORMAT_BASE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -56,5 +55,3 @@ Status DownloadBase(const Archive& archive, const Manifest& manifest, Env* env,
                     Compression compression = Compression::kNone);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_FORMAT_BASE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_FORMAT_CATALOG_H_
-#define STRATA_ARCHIVE_FORMAT_CATALOG_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -60,5 +59,3 @@ StatusOr<Catalog> ReadCatalog(const Archive& archive);
 Status NoArchiveError(const Archive& archive);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_FORMAT_CATALOG_H_

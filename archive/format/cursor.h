@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_FORMAT_CURSOR_H_
-#define STRATA_ARCHIVE_FORMAT_CURSOR_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -92,5 +91,3 @@ class Cursor {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_FORMAT_CURSOR_H_

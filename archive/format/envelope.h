@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_FORMAT_ENVELOPE_H_
-#define STRATA_ARCHIVE_FORMAT_ENVELOPE_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -28,5 +27,3 @@ StatusOr<std::string> Unseal(std::string_view name, std::string object,
                              const Keys& keys);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_FORMAT_ENVELOPE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_FORMAT_EXPIRE_H_
-#define STRATA_ARCHIVE_FORMAT_EXPIRE_H_
+#pragma once
 
 #include <cstdint>
 
@@ -20,5 +19,3 @@ StatusOr<bool> ExpireBefore(const Archive& archive, TimelineId timeline,
                             LogIndex base, uint64_t limit = UINT64_MAX);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_FORMAT_EXPIRE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_FORMAT_FILLER_H_
-#define STRATA_ARCHIVE_FORMAT_FILLER_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -31,5 +30,3 @@ struct Filler {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_FORMAT_FILLER_H_

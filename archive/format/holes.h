@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_FORMAT_HOLES_H_
-#define STRATA_ARCHIVE_FORMAT_HOLES_H_
+#pragma once
 
 #include <vector>
 
@@ -19,5 +18,3 @@ Status ExplainHole(const Archive& archive, TimelineId timeline,
                    LogIndex last);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_FORMAT_HOLES_H_

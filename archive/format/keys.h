@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_FORMAT_KEYS_H_
-#define STRATA_ARCHIVE_FORMAT_KEYS_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -46,5 +45,3 @@ class Keys {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_FORMAT_KEYS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_FORMAT_NAMES_H_
-#define STRATA_ARCHIVE_FORMAT_NAMES_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -135,5 +134,3 @@ std::optional<TimelineId> TimelineOf(std::string_view name);
 std::string AfterSegments(TimelineId id, LogIndex index);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_FORMAT_NAMES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_FORMAT_PASSWORDS_H_
-#define STRATA_ARCHIVE_FORMAT_PASSWORDS_H_
+#pragma once
 
 #include <cstdint>
 #include <string_view>
@@ -28,5 +27,3 @@ inline bool MayHavePassword(raft::EntryType type, std::string_view data) {
 }
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_FORMAT_PASSWORDS_H_

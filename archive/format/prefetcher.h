@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_FORMAT_PREFETCHER_H_
-#define STRATA_ARCHIVE_FORMAT_PREFETCHER_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -51,5 +50,3 @@ class Prefetcher {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_FORMAT_PREFETCHER_H_

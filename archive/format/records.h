@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_FORMAT_RECORDS_H_
-#define STRATA_ARCHIVE_FORMAT_RECORDS_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -131,5 +130,3 @@ StatusOr<std::optional<Origin>> ReadOrigin(Env* env,
 Status WriteOrigin(Env* env, const std::string& data_dir, const Origin& origin);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_FORMAT_RECORDS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_FORMAT_SEGMENT_H_
-#define STRATA_ARCHIVE_FORMAT_SEGMENT_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -120,5 +119,3 @@ StatusOr<Segment> DecodeSegment(const SegmentName& name,
                                 std::string_view content);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_FORMAT_SEGMENT_H_

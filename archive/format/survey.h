@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_FORMAT_SURVEY_H_
-#define STRATA_ARCHIVE_FORMAT_SURVEY_H_
+#pragma once
 
 #include <cstdint>
 #include <vector>
@@ -32,5 +31,3 @@ StatusOr<Survey> SurveyTimeline(const Archive& archive,
                                 const TimelineInfo& timeline);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_FORMAT_SURVEY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_RESTORE_COMPARE_H_
-#define STRATA_ARCHIVE_RESTORE_COMPARE_H_
+#pragma once
 
 #include <string>
 
@@ -13,5 +12,3 @@ namespace strata::archive {
 StatusOr<std::string> DifferenceOf(const Replayer& a, const Replayer& b);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_RESTORE_COMPARE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_RESTORE_DOUBTS_H_
-#define STRATA_ARCHIVE_RESTORE_DOUBTS_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -41,5 +40,3 @@ Status CheckTimeAfterEnd(const Catalog& catalog, const TimelineInfo& timeline,
                          int64_t time, RestorePlan* plan);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_RESTORE_DOUBTS_H_

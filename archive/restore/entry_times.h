@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_RESTORE_ENTRY_TIMES_H_
-#define STRATA_ARCHIVE_RESTORE_ENTRY_TIMES_H_
+#pragma once
 
 #include <cstdint>
 
@@ -19,5 +18,3 @@ StatusOr<bool> FollowEntryTimes(const Archive& archive,
                                 LogIndex other_clock, RestorePlan* plan);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_RESTORE_ENTRY_TIMES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_RESTORE_LATER_CHANGES_H_
-#define STRATA_ARCHIVE_RESTORE_LATER_CHANGES_H_
+#pragma once
 
 #include <string>
 
@@ -27,5 +26,3 @@ Status HonorLaterChanges(const Archive& archive, const RestorePlan& plan,
                          const ReplayOptions& options, Replayer* point);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_RESTORE_LATER_CHANGES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_RESTORE_OPEN_H_
-#define STRATA_ARCHIVE_RESTORE_OPEN_H_
+#pragma once
 
 #include <memory>
 #include <utility>
@@ -28,5 +27,3 @@ inline StatusOr<OpenedArchive> OpenArchive(const ArchiveOptions& options,
 }
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_RESTORE_OPEN_H_

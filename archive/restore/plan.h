@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_RESTORE_PLAN_H_
-#define STRATA_ARCHIVE_RESTORE_PLAN_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -68,5 +67,3 @@ bool EndsTimeline(const Status& status);
 Status WithLastPoint(const Status& error, const Position& last);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_RESTORE_PLAN_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_RESTORE_PURGES_H_
-#define STRATA_ARCHIVE_RESTORE_PURGES_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -91,5 +90,3 @@ class PurgeFinder {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_RESTORE_PURGES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_RESTORE_REPLAY_H_
-#define STRATA_ARCHIVE_RESTORE_REPLAY_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -23,5 +22,3 @@ Status ContinueReplay(const Archive& archive, const RestorePlan& plan,
                       const ReplayOptions& options, Replayer* replayer);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_RESTORE_REPLAY_H_

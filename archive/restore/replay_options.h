@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_RESTORE_REPLAY_OPTIONS_H_
-#define STRATA_ARCHIVE_RESTORE_REPLAY_OPTIONS_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -46,5 +45,3 @@ struct ReplayOptions {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_RESTORE_REPLAY_OPTIONS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_RESTORE_REPLAYER_H_
-#define STRATA_ARCHIVE_RESTORE_REPLAYER_H_
+#pragma once
 
 #include <cstddef>
 #include <deque>
@@ -105,5 +104,3 @@ class Replayer {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_RESTORE_REPLAYER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_RESTORE_RESTORE_H_
-#define STRATA_ARCHIVE_RESTORE_RESTORE_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -74,5 +73,3 @@ StatusOr<ClusterId> RestoredClusterId(const server::RestoreOptions& member,
                                       const Origin& origin);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_RESTORE_RESTORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_RESTORE_SCRATCH_STORE_H_
-#define STRATA_ARCHIVE_RESTORE_SCRATCH_STORE_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -43,5 +42,3 @@ class ScratchStore {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_RESTORE_SCRATCH_STORE_H_

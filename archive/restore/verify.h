@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_RESTORE_VERIFY_H_
-#define STRATA_ARCHIVE_RESTORE_VERIFY_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -38,5 +37,3 @@ StatusOr<Verification> VerifyTimeline(const Archive& archive,
                                       const ReplayOptions& options);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_RESTORE_VERIFY_H_

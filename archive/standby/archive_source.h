@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STANDBY_ARCHIVE_SOURCE_H_
-#define STRATA_ARCHIVE_STANDBY_ARCHIVE_SOURCE_H_
+#pragma once
 
 #include <atomic>
 #include <chrono>
@@ -101,5 +100,3 @@ class ArchiveSource final : public server::EntrySource {
 StatusOr<TimelineId> ParseHistory(const std::string& history);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_STANDBY_ARCHIVE_SOURCE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STANDBY_CATCH_UP_H_
-#define STRATA_ARCHIVE_STANDBY_CATCH_UP_H_
+#pragma once
 
 #include <chrono>
 #include <functional>
@@ -38,5 +37,3 @@ struct CatchUp {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_STANDBY_CATCH_UP_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STANDBY_DIRECTORY_H_
-#define STRATA_ARCHIVE_STANDBY_DIRECTORY_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -86,5 +85,3 @@ class StandbyDirectory {
 Status CheckStandbyOptions(const server::NodeOptions& member);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_STANDBY_DIRECTORY_H_

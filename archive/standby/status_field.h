@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STANDBY_STATUS_FIELD_H_
-#define STRATA_ARCHIVE_STANDBY_STATUS_FIELD_H_
+#pragma once
 
 #include <cstdint>
 
@@ -11,5 +10,3 @@ namespace strata::archive {
 inline constexpr uint32_t kArchiveErrorField = 1100;
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_STANDBY_STATUS_FIELD_H_

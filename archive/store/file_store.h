@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_FILE_STORE_H_
-#define STRATA_ARCHIVE_STORE_FILE_STORE_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -27,5 +26,3 @@ std::unique_ptr<ObjectStore> NewFileStore(Env* env, const std::string& root,
                                           uint64_t random_seed);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_STORE_FILE_STORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_NAMES_H_
-#define STRATA_ARCHIVE_STORE_NAMES_H_
+#pragma once
 
 #include <cstdint>
 #include <string_view>
@@ -17,5 +16,3 @@ Status CheckObject(std::string_view name, uint64_t bytes = 0);
 Status CheckFolder(std::string_view folder);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_STORE_NAMES_H_

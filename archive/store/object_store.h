@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_OBJECT_STORE_H_
-#define STRATA_ARCHIVE_STORE_OBJECT_STORE_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -52,5 +51,3 @@ class ObjectStore {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_STORE_OBJECT_STORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_OPEN_H_
-#define STRATA_ARCHIVE_STORE_OPEN_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -36,5 +35,3 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(std::string_view url,
                                                        const StoreDeps& deps);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_STORE_OPEN_H_

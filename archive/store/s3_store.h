@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_S3_STORE_H_
-#define STRATA_ARCHIVE_STORE_S3_STORE_H_
+#pragma once
 
 #include <memory>
 
@@ -13,5 +12,3 @@ namespace strata::archive {
 std::unique_ptr<ObjectStore> NewS3Store(ArchiveUrl url, s3::BucketParts parts);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_STORE_S3_STORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_URL_H_
-#define STRATA_ARCHIVE_STORE_URL_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -21,5 +20,3 @@ struct ArchiveUrl {
 StatusOr<ArchiveUrl> ParseArchiveUrl(std::string_view url);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_STORE_URL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_ARCHIVER_H_
-#define STRATA_ARCHIVE_WRITER_ARCHIVER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -157,5 +156,3 @@ class Archiver {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_ARCHIVER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_BACKLOG_H_
-#define STRATA_ARCHIVE_WRITER_BACKLOG_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -141,5 +140,3 @@ class Backlog final : public server::EntryObserver {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_BACKLOG_H_

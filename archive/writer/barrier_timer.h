@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_BARRIER_TIMER_H_
-#define STRATA_ARCHIVE_WRITER_BARRIER_TIMER_H_
+#pragma once
 
 #include <atomic>
 #include <optional>
@@ -33,5 +32,3 @@ class BarrierTimer {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_BARRIER_TIMER_H_

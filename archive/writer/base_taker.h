@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_BASE_TAKER_H_
-#define STRATA_ARCHIVE_WRITER_BASE_TAKER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -80,5 +79,3 @@ class BaseTaker {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_BASE_TAKER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_BOOKMARK_H_
-#define STRATA_ARCHIVE_WRITER_BOOKMARK_H_
+#pragma once
 
 #include <string>
 
@@ -35,5 +34,3 @@ Status WriteBookmark(Env* env, const std::string& path,
                      const Bookmark& bookmark);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_BOOKMARK_H_

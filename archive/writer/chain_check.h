@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_CHAIN_CHECK_H_
-#define STRATA_ARCHIVE_WRITER_CHAIN_CHECK_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -43,5 +42,3 @@ class ChainCheck {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_CHAIN_CHECK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_COMMIT_CLOCK_H_
-#define STRATA_ARCHIVE_WRITER_COMMIT_CLOCK_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -55,5 +54,3 @@ class CommitClock {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_COMMIT_CLOCK_H_

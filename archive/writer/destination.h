@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_DESTINATION_H_
-#define STRATA_ARCHIVE_WRITER_DESTINATION_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -28,5 +27,3 @@ Status WriteDestination(Env* env, const std::string& data_dir,
                         const Destination& destination);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_DESTINATION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_HISTORY_H_
-#define STRATA_ARCHIVE_WRITER_HISTORY_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -87,5 +86,3 @@ class History {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_HISTORY_H_

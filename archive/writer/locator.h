@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_LOCATOR_H_
-#define STRATA_ARCHIVE_WRITER_LOCATOR_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -123,5 +122,3 @@ class Locator {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_LOCATOR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_LOG_RANGE_H_
-#define STRATA_ARCHIVE_WRITER_LOG_RANGE_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -30,5 +29,3 @@ StatusOr<std::vector<raft::Entry>> ReadLogRange(Env* env,
                                                 const LogRange& range);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_LOG_RANGE_H_

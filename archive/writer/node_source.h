@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_NODE_SOURCE_H_
-#define STRATA_ARCHIVE_WRITER_NODE_SOURCE_H_
+#pragma once
 
 #include <memory>
 
@@ -17,5 +16,3 @@ std::unique_ptr<Source> NewNodeSource(server::Node* node,
                                       const Backlog* backlog);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_NODE_SOURCE_H_

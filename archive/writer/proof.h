@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_PROOF_H_
-#define STRATA_ARCHIVE_WRITER_PROOF_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -62,5 +61,3 @@ StatusOr<FillerForm> FindFillerForm(const Archive& archive,
                                     const TimelineEnd& end);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_PROOF_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_RETENTION_H_
-#define STRATA_ARCHIVE_WRITER_RETENTION_H_
+#pragma once
 
 #include <algorithm>
 #include <cstdint>
@@ -56,5 +55,3 @@ class Retention {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_RETENTION_H_

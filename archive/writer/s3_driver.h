@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_S3_DRIVER_H_
-#define STRATA_ARCHIVE_WRITER_S3_DRIVER_H_
+#pragma once
 
 #include "archive/store/open.h"
 #include "strata/archive_options.h"
@@ -12,5 +11,3 @@ struct S3Driver {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_ARCHIVE_WRITER_S3_DRIVER_H_

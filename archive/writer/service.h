@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_SERVICE_H_
-#define STRATA_ARCHIVE_WRITER_SERVICE_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -131,5 +130,3 @@ class Service {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_SERVICE_H_

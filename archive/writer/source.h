@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_SOURCE_H_
-#define STRATA_ARCHIVE_WRITER_SOURCE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -67,5 +66,3 @@ class Source {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_SOURCE_H_

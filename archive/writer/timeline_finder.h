@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_TIMELINE_FINDER_H_
-#define STRATA_ARCHIVE_WRITER_TIMELINE_FINDER_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -107,5 +106,3 @@ class TimelineFinder {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_TIMELINE_FINDER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_TIMELINE_WRITER_H_
-#define STRATA_ARCHIVE_WRITER_TIMELINE_WRITER_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -85,5 +84,3 @@ class TimelineWriter {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_TIMELINE_WRITER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_HOST_ALLOCATION_H_
-#define STRATA_BASE_HOST_ALLOCATION_H_
+#pragma once
 
 #include <new>
 
@@ -13,5 +12,3 @@ inline void CheckAllocation(bool succeeded) {
 }
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_HOST_ALLOCATION_H_

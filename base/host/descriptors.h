@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_HOST_DESCRIPTORS_H_
-#define STRATA_BASE_HOST_DESCRIPTORS_H_
+#pragma once
 
 #include <sys/types.h>
 
@@ -50,5 +49,3 @@ void RevokeDescriptors(const FaultDomain* domain);
 uint64_t ForkCount();
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_HOST_DESCRIPTORS_H_

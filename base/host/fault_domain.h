@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_HOST_FAULT_DOMAIN_H_
-#define STRATA_BASE_HOST_FAULT_DOMAIN_H_
+#pragma once
 
 #include <atomic>
 #include <chrono>
@@ -260,5 +259,3 @@ class FaultDomain : public std::enable_shared_from_this<FaultDomain> {
 inline Status AbandonedError() { return OutOfMemoryError(Code::kUnavailable); }
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_HOST_FAULT_DOMAIN_H_

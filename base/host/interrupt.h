@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_HOST_INTERRUPT_H_
-#define STRATA_BASE_HOST_INTERRUPT_H_
+#pragma once
 
 #include "base/host/fault_domain.h"
 #include "base/status.h"
@@ -26,5 +25,3 @@ inline Status CheckInterrupt() {
 }
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_HOST_INTERRUPT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_HOST_MEMORY_RESERVE_H_
-#define STRATA_BASE_HOST_MEMORY_RESERVE_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -22,5 +21,3 @@ bool HasMemoryFor(size_t bytes);
 uint64_t AddressSpaceLimit();
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_HOST_MEMORY_RESERVE_H_

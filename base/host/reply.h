@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_HOST_REPLY_H_
-#define STRATA_BASE_HOST_REPLY_H_
+#pragma once
 
 #include <algorithm>
 #include <optional>
@@ -46,5 +45,3 @@ class Reply {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_HOST_REPLY_H_

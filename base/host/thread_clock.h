@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_HOST_THREAD_CLOCK_H_
-#define STRATA_BASE_HOST_THREAD_CLOCK_H_
+#pragma once
 
 #include <chrono>
 #include <optional>
@@ -17,5 +16,3 @@ ThreadClock CurrentThreadClock();
 std::optional<std::chrono::nanoseconds> ReadThreadClock(ThreadClock thread);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_HOST_THREAD_CLOCK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_HOST_THREADS_H_
-#define STRATA_BASE_HOST_THREADS_H_
+#pragma once
 
 #include <functional>
 #include <thread>
@@ -30,5 +29,3 @@ int64_t SystemWallNow();  // as Loop::WallNow
 void SleepFor(Duration duration);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_HOST_THREADS_H_

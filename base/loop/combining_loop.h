@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_LOOP_COMBINING_LOOP_H_
-#define STRATA_BASE_LOOP_COMBINING_LOOP_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -178,5 +177,3 @@ class CombiningLoop : public Loop {
 bool RunAfter(Loop* loop, const std::function<void()>& start);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_LOOP_COMBINING_LOOP_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_LOOP_DETACHED_H_
-#define STRATA_BASE_LOOP_DETACHED_H_
+#pragma once
 
 #include <functional>
 
@@ -15,5 +14,3 @@ void RunDetached(std::function<void()> function);
 Status TryRunDetached(std::function<void()> function);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_LOOP_DETACHED_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_LOOP_IDLE_POLL_H_
-#define STRATA_BASE_LOOP_IDLE_POLL_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -44,5 +43,3 @@ class IdlePoll {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_LOOP_IDLE_POLL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_LOOP_LAZY_LOOP_H_
-#define STRATA_BASE_LOOP_LAZY_LOOP_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -13,5 +12,3 @@ namespace strata {
 std::unique_ptr<Loop> NewLazyLoop(const std::string& name);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_LOOP_LAZY_LOOP_H_

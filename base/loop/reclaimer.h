@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_LOOP_RECLAIMER_H_
-#define STRATA_BASE_LOOP_RECLAIMER_H_
+#pragma once
 
 #include <memory>
 
@@ -37,5 +36,3 @@ class Reclaimer {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_LOOP_RECLAIMER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_LOOP_RUN_AND_WAIT_H_
-#define STRATA_BASE_LOOP_RUN_AND_WAIT_H_
+#pragma once
 
 #include <functional>
 #include <future>
@@ -21,5 +20,3 @@ inline void RunAndWait(Loop* loop, const std::function<void()>& function) {
 }
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_LOOP_RUN_AND_WAIT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_LOOP_STALL_WATCH_H_
-#define STRATA_BASE_LOOP_STALL_WATCH_H_
+#pragma once
 
 #include <atomic>
 #include <chrono>
@@ -84,5 +83,3 @@ class StallWatch {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_LOOP_STALL_WATCH_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_LOOP_TIMER_QUEUE_H_
-#define STRATA_BASE_LOOP_TIMER_QUEUE_H_
+#pragma once
 
 #include <algorithm>
 #include <chrono>
@@ -68,5 +67,3 @@ class TimerQueue {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_LOOP_TIMER_QUEUE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_LOOP_TIMING_WHEEL_H_
-#define STRATA_BASE_LOOP_TIMING_WHEEL_H_
+#pragma once
 
 #include <array>
 #include <cstddef>
@@ -103,5 +102,3 @@ class TimingWheel {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_LOOP_TIMING_WHEEL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_APPEND_WINDOW_H_
-#define STRATA_BASE_POSIX_APPEND_WINDOW_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -83,5 +82,3 @@ class AppendWindow {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_APPEND_WINDOW_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_CPU_QUOTA_H_
-#define STRATA_BASE_POSIX_CPU_QUOTA_H_
+#pragma once
 
 #include <string>
 
@@ -11,5 +10,3 @@ namespace strata {
 int UsableCores(const std::string& root = "");
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_CPU_QUOTA_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_DISK_READS_H_
-#define STRATA_BASE_POSIX_DISK_READS_H_
+#pragma once
 
 #include <cstdint>
 #include <string_view>
@@ -38,5 +37,3 @@ inline constexpr uint64_t kHugeReadBytes = 2 << 20;
 bool ReadHugePage(std::string_view mapped, uint64_t offset, bool ahead);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_DISK_READS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_ENVIRONMENT_H_
-#define STRATA_BASE_POSIX_ENVIRONMENT_H_
+#pragma once
 
 #include <map>
 #include <string>
@@ -13,5 +12,3 @@ std::map<std::string, std::string> EnvironmentVariables(
     std::string_view prefix);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_ENVIRONMENT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_FILE_WATCH_H_
-#define STRATA_BASE_POSIX_FILE_WATCH_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -74,5 +73,3 @@ class FileWatch : public std::enable_shared_from_this<FileWatch> {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_FILE_WATCH_H_

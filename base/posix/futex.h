@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_FUTEX_H_
-#define STRATA_BASE_POSIX_FUTEX_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -37,5 +36,3 @@ class EventCount {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_FUTEX_H_

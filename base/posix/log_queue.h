@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_LOG_QUEUE_H_
-#define STRATA_BASE_POSIX_LOG_QUEUE_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -68,5 +67,3 @@ std::string DroppedLinesText(uint64_t count);
 void WriteToDescriptor(int descriptor, std::string_view text);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_LOG_QUEUE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_MADVISE_H_
-#define STRATA_BASE_POSIX_MADVISE_H_
+#pragma once
 
 #include <sys/mman.h>
 
@@ -8,5 +7,3 @@
 #define MADV_POPULATE_READ 22
 #define MADV_POPULATE_WRITE 23
 #endif
-
-#endif  // STRATA_BASE_POSIX_MADVISE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_MAPPING_FAULTS_H_
-#define STRATA_BASE_POSIX_MAPPING_FAULTS_H_
+#pragma once
 
 #include <cstddef>
 #include <functional>
@@ -42,5 +41,3 @@ bool IsReadable(const char* address);
 bool TryAccess(const std::function<void()>& access);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_MAPPING_FAULTS_H_

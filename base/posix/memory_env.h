@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_MEMORY_ENV_H_
-#define STRATA_BASE_POSIX_MEMORY_ENV_H_
+#pragma once
 
 #include <memory>
 
@@ -13,5 +12,3 @@ namespace strata {
 std::unique_ptr<Env> NewMemoryEnv();
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_MEMORY_ENV_H_

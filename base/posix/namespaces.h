@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_NAMESPACES_H_
-#define STRATA_BASE_POSIX_NAMESPACES_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -17,5 +16,3 @@ std::string HostName();
 Duration MonotonicOffset();
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_NAMESPACES_H_

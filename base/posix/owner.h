@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_OWNER_H_
-#define STRATA_BASE_POSIX_OWNER_H_
+#pragma once
 
 #include <string>
 
@@ -24,5 +23,3 @@ std::string RootOwnerNote(const Env* env, const std::string& path,
                           const std::string& other_path = "");
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_OWNER_H_

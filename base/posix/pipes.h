@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_PIPES_H_
-#define STRATA_BASE_POSIX_PIPES_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -16,5 +15,3 @@ StatusOr<std::string> ReadFileOrPipe(Env* env, const std::string& path,
                                      uint64_t max_bytes);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_PIPES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_POSIX_ENV_H_
-#define STRATA_BASE_POSIX_POSIX_ENV_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -58,5 +57,3 @@ std::string_view NetworkFileSystemName(uint32_t type);
 bool IsPosixEnv(const Env* env);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_POSIX_ENV_H_

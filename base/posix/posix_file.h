@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_POSIX_FILE_H_
-#define STRATA_BASE_POSIX_POSIX_FILE_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -18,5 +17,3 @@ std::unique_ptr<File> NewPosixFile(std::string path, int descriptor,
 std::optional<int> PosixDescriptor(const File& file);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_POSIX_FILE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_POSIX_LOCK_H_
-#define STRATA_BASE_POSIX_POSIX_LOCK_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -27,5 +26,3 @@ StatusOr<std::vector<uint64_t>> ListDescriptorMarks(int descriptor,
 StatusOr<bool> DescriptorHasWriter(int descriptor, const std::string& path);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_POSIX_LOCK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_PROCESS_STATS_H_
-#define STRATA_BASE_POSIX_PROCESS_STATS_H_
+#pragma once
 
 #include <cstdint>
 
@@ -23,5 +22,3 @@ struct ProcessStats {
 ProcessStats ReadProcessStats();
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_PROCESS_STATS_H_

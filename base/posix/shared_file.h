@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_SHARED_FILE_H_
-#define STRATA_BASE_POSIX_SHARED_FILE_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -50,5 +49,3 @@ class SharedFile {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_SHARED_FILE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_STDERR_LOGGER_H_
-#define STRATA_BASE_POSIX_STDERR_LOGGER_H_
+#pragma once
 
 #include <initializer_list>
 #include <string>
@@ -25,5 +24,3 @@ Logger* OrStderr(Logger* logger);
 void FlushStderrLog();
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_STDERR_LOGGER_H_

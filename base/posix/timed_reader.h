@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_TIMED_READER_H_
-#define STRATA_BASE_POSIX_TIMED_READER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -52,5 +51,3 @@ class TimedReader {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_TIMED_READER_H_

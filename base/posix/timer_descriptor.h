@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_POSIX_TIMER_DESCRIPTOR_H_
-#define STRATA_BASE_POSIX_TIMER_DESCRIPTOR_H_
+#pragma once
 
 #include <memory>
 
@@ -29,5 +28,3 @@ class TimerDescriptor {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_POSIX_TIMER_DESCRIPTOR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_TESTING_FAKE_CONTENT_H_
-#define STRATA_BASE_TESTING_FAKE_CONTENT_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -116,5 +115,3 @@ class FakeContent {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_TESTING_FAKE_CONTENT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_TESTING_FAKE_DISK_H_
-#define STRATA_BASE_TESTING_FAKE_DISK_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -86,5 +85,3 @@ class FakeDisk {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_TESTING_FAKE_DISK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_TESTING_FAKE_ENV_H_
-#define STRATA_BASE_TESTING_FAKE_ENV_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -201,5 +200,3 @@ class FakeEnv : public Env {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_TESTING_FAKE_ENV_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_TESTING_FAKE_FILE_H_
-#define STRATA_BASE_TESTING_FAKE_FILE_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -59,5 +58,3 @@ class FakeFile : public File {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_TESTING_FAKE_FILE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_TESTING_FILE_FAULTS_H_
-#define STRATA_BASE_TESTING_FILE_FAULTS_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -94,5 +93,3 @@ std::string MisleadingValue(std::string_view copied, size_t bytes_max,
                             Random* random);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_TESTING_FILE_FAULTS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_TESTING_POWER_LOSS_H_
-#define STRATA_BASE_TESTING_POWER_LOSS_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -47,5 +46,3 @@ class PowerLoss {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_TESTING_POWER_LOSS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_TESTING_RECORDING_LOGGER_H_
-#define STRATA_BASE_TESTING_RECORDING_LOGGER_H_
+#pragma once
 
 #include <algorithm>
 #include <sstream>
@@ -48,5 +47,3 @@ class RecordingLogger final : public Logger {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_TESTING_RECORDING_LOGGER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_TESTING_SIM_LOOP_H_
-#define STRATA_BASE_TESTING_SIM_LOOP_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -142,5 +141,3 @@ class SimWorld {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_TESTING_SIM_LOOP_H_

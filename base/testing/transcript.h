@@ -1,5 +1,4 @@
-#ifndef STRATA_BASE_TESTING_TRANSCRIPT_H_
-#define STRATA_BASE_TESTING_TRANSCRIPT_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -60,5 +59,3 @@ std::string RunTranscript(const std::string& path,
                           const TranscriptHandler& handler);
 
 }  // namespace strata
-
-#endif  // STRATA_BASE_TESTING_TRANSCRIPT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_BULK_WORK_H_
-#define STRATA_BENCH_CLUSTER_BULK_WORK_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -86,5 +85,3 @@ StatusOr<CodecSpeed> MeasureCodec(
     const std::function<std::string(uint64_t)>& value, uint64_t count);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_BULK_WORK_H_

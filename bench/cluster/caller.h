@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_CALLER_H_
-#define STRATA_BENCH_CLUSTER_CALLER_H_
+#pragma once
 
 #include <chrono>
 #include <functional>
@@ -69,5 +68,3 @@ StatusOr<std::unique_ptr<Caller>> NewGrpcCaller(const CallerOptions& options);
 Status StreamEndError(const Status& status);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_CALLER_H_

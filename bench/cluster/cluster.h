@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_CLUSTER_H_
-#define STRATA_BENCH_CLUSTER_CLUSTER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -144,5 +143,3 @@ auto WithCluster(const ClusterSpec& spec, Monitor* monitor, Use use)
 }
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_CLUSTER_H_

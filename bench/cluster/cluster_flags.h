@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_CLUSTER_FLAGS_H_
-#define STRATA_BENCH_CLUSTER_CLUSTER_FLAGS_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -50,5 +49,3 @@ class ClusterFlags {
 std::string DescribeCluster(const ClusterSpec& spec);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_CLUSTER_FLAGS_H_

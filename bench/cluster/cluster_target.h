@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_CLUSTER_TARGET_H_
-#define STRATA_BENCH_CLUSTER_CLUSTER_TARGET_H_
+#pragma once
 
 #include <memory>
 
@@ -19,5 +18,3 @@ StatusOr<std::unique_ptr<Target>> OpenClusterTarget(const ClusterSpec& spec,
                                                     Monitor* monitor);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_CLUSTER_TARGET_H_

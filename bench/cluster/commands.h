@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_COMMANDS_H_
-#define STRATA_BENCH_CLUSTER_COMMANDS_H_
+#pragma once
 
 #include "bench/commands/context.h"
 #include "bench/commands/run.h"
@@ -15,5 +14,3 @@ void AddRecord(Command* root);
 void AddReplay(Command* root);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_COMMANDS_H_

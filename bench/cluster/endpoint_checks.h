@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_ENDPOINT_CHECKS_H_
-#define STRATA_BENCH_CLUSTER_ENDPOINT_CHECKS_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -21,5 +20,3 @@ Status CheckOneCluster(client::Channel* channel,
                        const std::string& key);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_ENDPOINT_CHECKS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_FAILOVER_H_
-#define STRATA_BENCH_CLUSTER_FAILOVER_H_
+#pragma once
 
 #include "base/status.h"
 #include "bench/cluster/cluster.h"
@@ -17,5 +16,3 @@ inline constexpr char kFailoverLoad[] =
 StatusOr<Measurement> RunFailover(Cluster* cluster);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_FAILOVER_H_

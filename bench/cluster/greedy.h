@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_GREEDY_H_
-#define STRATA_BENCH_CLUSTER_GREEDY_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -41,5 +40,3 @@ struct GreedyOptions {
 StatusOr<Measurement> RunGreedy(Cluster* cluster, const GreedyOptions& options);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_GREEDY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_KUBERNETES_H_
-#define STRATA_BENCH_CLUSTER_KUBERNETES_H_
+#pragma once
 
 #include <cstdint>
 #include <utility>
@@ -52,5 +51,3 @@ StatusOr<KubernetesResult> RunKubernetes(Cluster* cluster,
                                          const DriveOptions& drive);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_KUBERNETES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_KUBERNETES_TRAFFIC_H_
-#define STRATA_BENCH_CLUSTER_KUBERNETES_TRAFFIC_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -138,5 +137,3 @@ class KubernetesTraffic : public Traffic {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_KUBERNETES_TRAFFIC_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_LARGE_STORE_H_
-#define STRATA_BENCH_CLUSTER_LARGE_STORE_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -40,5 +39,3 @@ Status RunLargeStore(Cluster* cluster, const LargeStoreOptions& options,
                      std::vector<Measurement>* finished);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_LARGE_STORE_H_

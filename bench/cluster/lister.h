@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_LISTER_H_
-#define STRATA_BENCH_CLUSTER_LISTER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -59,5 +58,3 @@ class Lister : public Traffic {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_LISTER_H_

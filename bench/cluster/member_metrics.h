@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_MEMBER_METRICS_H_
-#define STRATA_BENCH_CLUSTER_MEMBER_METRICS_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -37,5 +36,3 @@ class MemberMetrics {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_MEMBER_METRICS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_MESSAGES_H_
-#define STRATA_BENCH_CLUSTER_MESSAGES_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -103,5 +102,3 @@ Status ForEachField(std::string_view message, uint32_t number, Each each) {
 std::string NumberedKey(std::string_view prefix, uint64_t number);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_MESSAGES_H_

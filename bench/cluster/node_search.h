@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_NODE_SEARCH_H_
-#define STRATA_BENCH_CLUSTER_NODE_SEARCH_H_
+#pragma once
 
 #include <algorithm>
 #include <cmath>
@@ -49,5 +48,3 @@ class NodeSearch {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_NODE_SEARCH_H_

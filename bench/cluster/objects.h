@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_OBJECTS_H_
-#define STRATA_BENCH_CLUSTER_OBJECTS_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -26,5 +25,3 @@ inline uint64_t Scatter(uint64_t number) {
 }
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_OBJECTS_H_

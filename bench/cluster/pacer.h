@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_PACER_H_
-#define STRATA_BENCH_CLUSTER_PACER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -160,5 +159,3 @@ void KeepPeak(const Usage& usage, Usage* peak);
 void AddSpaceMetrics(const Usage& usage, Measurement* measurement);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_PACER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_RECORDING_H_
-#define STRATA_BENCH_CLUSTER_RECORDING_H_
+#pragma once
 
 #include <cstdint>
 #include <fstream>
@@ -76,5 +75,3 @@ struct RecordOptions {
 StatusOr<uint64_t> Record(const RecordOptions& options, Monitor* monitor);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_RECORDING_H_

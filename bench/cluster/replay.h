@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_REPLAY_H_
-#define STRATA_BENCH_CLUSTER_REPLAY_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -23,5 +22,3 @@ struct ReplayOptions {
 StatusOr<Measurement> Replay(Cluster* cluster, const ReplayOptions& options);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_REPLAY_H_

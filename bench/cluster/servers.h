@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_SERVERS_H_
-#define STRATA_BENCH_CLUSTER_SERVERS_H_
+#pragma once
 
 #include <sys/types.h>
 
@@ -97,5 +96,3 @@ class LocalServers {
 StatusOr<Duration> CpuTime(int pid);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_SERVERS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_STEADY_WRITES_H_
-#define STRATA_BENCH_CLUSTER_STEADY_WRITES_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -74,5 +73,3 @@ void AddWriteResults(const SteadyWrites::Window& window,
                      Measurement* measurement);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_STEADY_WRITES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_TRIALS_H_
-#define STRATA_BENCH_CLUSTER_TRIALS_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -26,5 +25,3 @@ Status RunOnClusters(const Context& context,
                      const ClusterRound& round, Report* report);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_TRIALS_H_

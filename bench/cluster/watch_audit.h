@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_CLUSTER_WATCH_AUDIT_H_
-#define STRATA_BENCH_CLUSTER_WATCH_AUDIT_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -82,5 +81,3 @@ class WatchAudit {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_CLUSTER_WATCH_AUDIT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_COMMANDS_CONTEXT_H_
-#define STRATA_BENCH_COMMANDS_CONTEXT_H_
+#pragma once
 
 #include <ostream>
 #include <string>
@@ -25,5 +24,3 @@ struct Context {
 using Command = line::CommandOf<Context>;
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_COMMANDS_CONTEXT_H_

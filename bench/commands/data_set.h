@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_COMMANDS_DATA_SET_H_
-#define STRATA_BENCH_COMMANDS_DATA_SET_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -44,5 +43,3 @@ class DataSet {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_COMMANDS_DATA_SET_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_COMMANDS_DISK_H_
-#define STRATA_BENCH_COMMANDS_DISK_H_
+#pragma once
 
 #include "bench/commands/context.h"
 
@@ -9,5 +8,3 @@ namespace strata::bench {
 void AddDisk(Command* root);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_COMMANDS_DISK_H_

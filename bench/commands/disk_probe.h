@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_COMMANDS_DISK_PROBE_H_
-#define STRATA_BENCH_COMMANDS_DISK_PROBE_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -21,5 +20,3 @@ StatusOr<Measurement> ProbeDisk(File* file, const FileSystem& file_system,
                                 Duration duration, Monitor* monitor);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_COMMANDS_DISK_PROBE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_COMMANDS_EXPERIMENT_H_
-#define STRATA_BENCH_COMMANDS_EXPERIMENT_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -54,5 +53,3 @@ line::Outcome Publish(const Context& context, const OutputOptions& options,
                       Report report);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_COMMANDS_EXPERIMENT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_COMMANDS_FILE_SYSTEM_H_
-#define STRATA_BENCH_COMMANDS_FILE_SYSTEM_H_
+#pragma once
 
 #include <string>
 
@@ -21,5 +20,3 @@ StatusOr<bool> StaysInMemory(const std::string& directory);
 StatusOr<FileSystem> InspectFileSystem(const std::string& directory);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_COMMANDS_FILE_SYSTEM_H_

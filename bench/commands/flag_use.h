@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_COMMANDS_FLAG_USE_H_
-#define STRATA_BENCH_COMMANDS_FLAG_USE_H_
+#pragma once
 
 #include <initializer_list>
 #include <set>
@@ -33,5 +32,3 @@ class FlagUse {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_COMMANDS_FLAG_USE_H_

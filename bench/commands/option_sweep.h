@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_COMMANDS_OPTION_SWEEP_H_
-#define STRATA_BENCH_COMMANDS_OPTION_SWEEP_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -30,5 +29,3 @@ StatusOr<Report> SweepOptions(const Context& context,
                               const RecordFields& fields);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_COMMANDS_OPTION_SWEEP_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_COMMANDS_OPTION_WORKLOADS_H_
-#define STRATA_BENCH_COMMANDS_OPTION_WORKLOADS_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -48,5 +47,3 @@ std::vector<OptionWorkload> OptionWorkloads(const Records& records);
 void AddAdvice(const std::vector<OptionWorkload>& workloads, Report* report);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_COMMANDS_OPTION_WORKLOADS_H_

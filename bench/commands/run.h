@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_COMMANDS_RUN_H_
-#define STRATA_BENCH_COMMANDS_RUN_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -70,5 +69,3 @@ struct RunExtension {
 void AddRun(Command* root, const RunExtension& extension);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_COMMANDS_RUN_H_

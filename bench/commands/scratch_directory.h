@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_COMMANDS_SCRATCH_DIRECTORY_H_
-#define STRATA_BENCH_COMMANDS_SCRATCH_DIRECTORY_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -30,5 +29,3 @@ class ScratchDirectory {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_COMMANDS_SCRATCH_DIRECTORY_H_

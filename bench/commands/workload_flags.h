@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_COMMANDS_WORKLOAD_FLAGS_H_
-#define STRATA_BENCH_COMMANDS_WORKLOAD_FLAGS_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -85,5 +84,3 @@ void AddDataFlags(line::Flags* flags, const std::string& workloads,
 StatusOr<Setting> SplitSetting(const std::string& text);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_COMMANDS_WORKLOAD_FLAGS_H_

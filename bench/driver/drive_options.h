@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_DRIVER_DRIVE_OPTIONS_H_
-#define STRATA_BENCH_DRIVER_DRIVE_OPTIONS_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -25,5 +24,3 @@ struct DriveOptions {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_DRIVER_DRIVE_OPTIONS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_DRIVER_DRIVER_H_
-#define STRATA_BENCH_DRIVER_DRIVER_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -30,5 +29,3 @@ std::vector<std::string> MetricNames(const WorkloadSpec& spec,
                                      const DriveOptions& options);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_DRIVER_DRIVER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_DRIVER_LEDGER_H_
-#define STRATA_BENCH_DRIVER_LEDGER_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -71,5 +70,3 @@ class Ledger {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_DRIVER_LEDGER_H_

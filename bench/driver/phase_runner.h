@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_DRIVER_PHASE_RUNNER_H_
-#define STRATA_BENCH_DRIVER_PHASE_RUNNER_H_
+#pragma once
 
 #include <string>
 #include <utility>
@@ -43,5 +42,3 @@ StatusOr<PhaseResult> RunPhase(const Round& round, const WorkloadSpec& spec,
                                const std::string& activity);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_DRIVER_PHASE_RUNNER_H_

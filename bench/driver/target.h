@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_DRIVER_TARGET_H_
-#define STRATA_BENCH_DRIVER_TARGET_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -115,5 +114,3 @@ struct TargetSpec {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_DRIVER_TARGET_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_DRIVER_VERIFIED_CALL_H_
-#define STRATA_BENCH_DRIVER_VERIFIED_CALL_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -68,5 +67,3 @@ class VerifiedCall : public Call {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_DRIVER_VERIFIED_CALL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_DRIVER_WORKER_H_
-#define STRATA_BENCH_DRIVER_WORKER_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -107,5 +106,3 @@ class Worker {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_DRIVER_WORKER_H_

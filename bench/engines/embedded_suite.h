@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_EMBEDDED_SUITE_H_
-#define STRATA_BENCH_ENGINES_EMBEDDED_SUITE_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -40,5 +39,3 @@ StatusOr<Measurement> RunEmbeddedSuite(const std::string& engine,
                                        Monitor* monitor);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_EMBEDDED_SUITE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_ENGINES_H_
-#define STRATA_BENCH_ENGINES_ENGINES_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -56,5 +55,3 @@ TargetSpec EmbeddedTarget(const std::string& engine,
                           const StoreOptions& options, const Monitor* monitor);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_ENGINES_H_

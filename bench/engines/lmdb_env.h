@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_LMDB_ENV_H_
-#define STRATA_BENCH_ENGINES_LMDB_ENV_H_
+#pragma once
 
 #include <lmdb.h>
 
@@ -43,5 +42,3 @@ inline Status OpenLmdbEnv(const StoreOptions& options, unsigned named_tables,
 }
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_LMDB_ENV_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_LOW_MEMORY_SUITE_H_
-#define STRATA_BENCH_ENGINES_LOW_MEMORY_SUITE_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -31,5 +30,3 @@ struct LowMemorySuite {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_LOW_MEMORY_SUITE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_LSM_STORES_H_
-#define STRATA_BENCH_ENGINES_LSM_STORES_H_
+#pragma once
 
 #include <rocksdb/options.h>
 
@@ -38,5 +37,3 @@ rocksdb::Options TunedRocksDbOptions(const StoreOptions& given);
 const rocksdb::Comparator* RocksDbTimestampOrder();
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_LSM_STORES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_PEER_OPTIONS_H_
-#define STRATA_BENCH_ENGINES_PEER_OPTIONS_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -54,5 +53,3 @@ std::string DescribeAssertions(const std::string& library,
                                const std::string& evidence);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_PEER_OPTIONS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_RECORDS_ACCESS_H_
-#define STRATA_BENCH_ENGINES_RECORDS_ACCESS_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -120,5 +119,3 @@ Status SettleStore(const std::string& engine, const StoreOptions& options,
                    const Monitor& monitor);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_RECORDS_ACCESS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_RECORDS_FLOORS_H_
-#define STRATA_BENCH_ENGINES_RECORDS_FLOORS_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -30,5 +29,3 @@ StatusOr<double> DecompressionFloor(const StoredRecords& records,
                                     uint64_t seed);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_RECORDS_FLOORS_H_

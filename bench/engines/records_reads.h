@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_RECORDS_READS_H_
-#define STRATA_BENCH_ENGINES_RECORDS_READS_H_
+#pragma once
 
 #include "base/status.h"
 #include "bench/engines/records_round.h"
@@ -16,5 +15,3 @@ StatusOr<double> TimeRepeatedGets(const RecordsRound& round,
                                   StoreReader* reader);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_RECORDS_READS_H_

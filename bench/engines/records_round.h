@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_RECORDS_ROUND_H_
-#define STRATA_BENCH_ENGINES_RECORDS_ROUND_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -58,5 +57,3 @@ class RowValues {
 double BytesReadFromDisk();
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_RECORDS_ROUND_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_RECORDS_SUITE_H_
-#define STRATA_BENCH_ENGINES_RECORDS_SUITE_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -25,5 +24,3 @@ uint64_t RecordsSpaceNeeded(const Records& records);
 StatusOr<Measurement> RunRecordsSuite(const RecordsRound& round);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_RECORDS_SUITE_H_

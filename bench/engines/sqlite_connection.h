@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_SQLITE_CONNECTION_H_
-#define STRATA_BENCH_ENGINES_SQLITE_CONNECTION_H_
+#pragma once
 
 #include <sqlite3.h>
 
@@ -117,5 +116,3 @@ class SqliteConnection {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_SQLITE_CONNECTION_H_

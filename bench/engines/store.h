@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_STORE_H_
-#define STRATA_BENCH_ENGINES_STORE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -129,5 +128,3 @@ std::string DescribeLmdb(const StoreOptions& options);
 std::string DescribeSqlite(const StoreOptions& options);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_STORE_H_

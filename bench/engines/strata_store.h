@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_STRATA_STORE_H_
-#define STRATA_BENCH_ENGINES_STRATA_STORE_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -29,5 +28,3 @@ std::vector<std::string> StrataOptionNames(BackendKind backend);
 Status CheckStrataOption(const Setting& option);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_STRATA_STORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_SUITE_DATA_H_
-#define STRATA_BENCH_ENGINES_SUITE_DATA_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -50,5 +49,3 @@ class SuiteData {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_SUITE_DATA_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_SUITE_READS_H_
-#define STRATA_BENCH_ENGINES_SUITE_READS_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -74,5 +73,3 @@ class SuiteReads {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_SUITE_READS_H_

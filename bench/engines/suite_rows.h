@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_ENGINES_SUITE_ROWS_H_
-#define STRATA_BENCH_ENGINES_SUITE_ROWS_H_
+#pragma once
 
 #include <initializer_list>
 #include <map>
@@ -44,5 +43,3 @@ class SuiteRows {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_ENGINES_SUITE_ROWS_H_

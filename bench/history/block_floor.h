@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_HISTORY_BLOCK_FLOOR_H_
-#define STRATA_BENCH_HISTORY_BLOCK_FLOOR_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -17,5 +16,3 @@ StatusOr<double> BlockFloor(HistoryModel* model, const std::string& path,
                             uint64_t seed);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_HISTORY_BLOCK_FLOOR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_HISTORY_MODEL_H_
-#define STRATA_BENCH_HISTORY_MODEL_H_
+#pragma once
 
 #include <array>
 #include <map>
@@ -95,5 +94,3 @@ class HistoryModel final : public VersionedReader {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_HISTORY_MODEL_H_

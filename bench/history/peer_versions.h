@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_HISTORY_PEER_VERSIONS_H_
-#define STRATA_BENCH_HISTORY_PEER_VERSIONS_H_
+#pragma once
 
 #include <array>
 #include <functional>
@@ -72,5 +71,3 @@ class IndexedVersions : public PeerVersions {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_HISTORY_PEER_VERSIONS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_HISTORY_ROUND_H_
-#define STRATA_BENCH_HISTORY_ROUND_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -32,5 +31,3 @@ std::vector<std::string> HistoryRowNames();
 StatusOr<Measurement> RunHistoryRound(const HistoryRound& round);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_HISTORY_ROUND_H_

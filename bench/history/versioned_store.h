@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_HISTORY_VERSIONED_STORE_H_
-#define STRATA_BENCH_HISTORY_VERSIONED_STORE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -116,5 +115,3 @@ OpenedVersions OpenRocksDbVersions(const StoreOptions& options);
 OpenedVersions OpenLmdbVersions(const StoreOptions& options);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_HISTORY_VERSIONED_STORE_H_

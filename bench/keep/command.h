@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_KEEP_COMMAND_H_
-#define STRATA_BENCH_KEEP_COMMAND_H_
+#pragma once
 
 #include "bench/commands/run.h"
 
@@ -9,5 +8,3 @@ namespace strata::bench {
 RunExtension WithKeepWorkloads(RunExtension extension);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_KEEP_COMMAND_H_

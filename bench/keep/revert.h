@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_KEEP_REVERT_H_
-#define STRATA_BENCH_KEEP_REVERT_H_
+#pragma once
 
 #include <vector>
 
@@ -14,5 +13,3 @@ namespace strata::bench {
 StatusOr<std::vector<Metric>> RunReverts(const KeepRound& round);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_KEEP_REVERT_H_

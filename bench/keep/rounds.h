@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_KEEP_ROUNDS_H_
-#define STRATA_BENCH_KEEP_ROUNDS_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -27,5 +26,3 @@ StatusOr<std::vector<Metric>> RunKeptPods(const KeepRound& round);
 StatusOr<std::vector<Metric>> RunKeptYear(const KeepRound& round);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_KEEP_ROUNDS_H_

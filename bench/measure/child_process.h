@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_MEASURE_CHILD_PROCESS_H_
-#define STRATA_BENCH_MEASURE_CHILD_PROCESS_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -16,5 +15,3 @@ StatusOr<std::string> RunInChild(
     const std::function<StatusOr<std::string>()>& work, const Monitor& monitor);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_MEASURE_CHILD_PROCESS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_MEASURE_CLOCK_H_
-#define STRATA_BENCH_MEASURE_CLOCK_H_
+#pragma once
 
 #include <chrono>
 
@@ -19,5 +18,3 @@ inline Duration FromSeconds(double seconds) {
 }
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_MEASURE_CLOCK_H_

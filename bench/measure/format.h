@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_MEASURE_FORMAT_H_
-#define STRATA_BENCH_MEASURE_FORMAT_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -17,5 +16,3 @@ std::string FormatLatency(double nanoseconds);
 std::string FormatBytes(uint64_t bytes);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_MEASURE_FORMAT_H_

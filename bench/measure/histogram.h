@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_MEASURE_HISTOGRAM_H_
-#define STRATA_BENCH_MEASURE_HISTOGRAM_H_
+#pragma once
 
 #include <algorithm>
 #include <bit>
@@ -81,5 +80,3 @@ class Histogram {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_MEASURE_HISTOGRAM_H_

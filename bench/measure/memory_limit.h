@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_MEASURE_MEMORY_LIMIT_H_
-#define STRATA_BENCH_MEASURE_MEMORY_LIMIT_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -45,5 +44,3 @@ StatusOr<std::string> RunWithMemoryLimit(
     const std::function<StatusOr<std::string>()>& work, const Monitor& monitor);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_MEASURE_MEMORY_LIMIT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_MEASURE_MONITOR_H_
-#define STRATA_BENCH_MEASURE_MONITOR_H_
+#pragma once
 
 #include <atomic>
 #include <ostream>
@@ -45,5 +44,3 @@ class Monitor {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_MEASURE_MONITOR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_MEASURE_PROCESS_STAT_H_
-#define STRATA_BENCH_MEASURE_PROCESS_STAT_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -61,5 +60,3 @@ Mount MountOf(const std::string& path);
 std::string DescribeMachine();
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_MEASURE_PROCESS_STAT_H_

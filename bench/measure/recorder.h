@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_MEASURE_RECORDER_H_
-#define STRATA_BENCH_MEASURE_RECORDER_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -70,5 +69,3 @@ class Recorder {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_MEASURE_RECORDER_H_

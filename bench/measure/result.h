@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_MEASURE_RESULT_H_
-#define STRATA_BENCH_MEASURE_RESULT_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -106,5 +105,3 @@ struct Report {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_MEASURE_RESULT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_MEASURE_STATISTICS_H_
-#define STRATA_BENCH_MEASURE_STATISTICS_H_
+#pragma once
 
 #include <optional>
 #include <span>
@@ -48,5 +47,3 @@ Ratio RatioTest(std::vector<double> first, std::vector<double> second);
 std::vector<double> HolmCorrected(const std::vector<double>& p_values);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_MEASURE_STATISTICS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_RAFT_ROUNDS_H_
-#define STRATA_BENCH_RAFT_ROUNDS_H_
+#pragma once
 
 #include <sys/types.h>
 
@@ -56,5 +55,3 @@ class Followers {
 StatusOr<int> ListenOnLoopback(uint16_t* port);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_RAFT_ROUNDS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_REPORT_HTML_REPORT_H_
-#define STRATA_BENCH_REPORT_HTML_REPORT_H_
+#pragma once
 
 #include <string>
 
@@ -12,5 +11,3 @@ namespace strata::bench {
 std::string HtmlReport(const Report& report);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_REPORT_HTML_REPORT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_REPORT_JSON_REPORT_H_
-#define STRATA_BENCH_REPORT_JSON_REPORT_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -16,5 +15,3 @@ std::string JsonReport(const Report& report);
 StatusOr<Report> ParseJsonReport(std::string_view bytes);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_REPORT_JSON_REPORT_H_

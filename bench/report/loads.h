@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_REPORT_LOADS_H_
-#define STRATA_BENCH_REPORT_LOADS_H_
+#pragma once
 
 #include <string>
 
@@ -17,5 +16,3 @@ std::string LoadDifference(const Report& a, const Report& b,
                            const std::string& workload);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_REPORT_LOADS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_REPORT_SUMMARY_H_
-#define STRATA_BENCH_REPORT_SUMMARY_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -65,5 +64,3 @@ std::vector<WorkloadSummary> Summarize(const Report& report);
 bool AllChecksPassed(const Report& report);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_REPORT_SUMMARY_H_

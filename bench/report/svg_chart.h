@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_REPORT_SVG_CHART_H_
-#define STRATA_BENCH_REPORT_SVG_CHART_H_
+#pragma once
 
 #include <cstddef>
 #include <functional>
@@ -33,5 +32,3 @@ std::string SvgChart(const std::string& title, const ChartAxis& x,
                      const ChartAxis& y, const std::vector<ChartLine>& lines);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_REPORT_SVG_CHART_H_

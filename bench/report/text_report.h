@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_REPORT_TEXT_REPORT_H_
-#define STRATA_BENCH_REPORT_TEXT_REPORT_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -20,5 +19,3 @@ std::string TextComparison(const std::vector<Comparison>& rows);
 std::string ForTerminal(std::string_view text);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_REPORT_TEXT_REPORT_H_

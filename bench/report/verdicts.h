@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_REPORT_VERDICTS_H_
-#define STRATA_BENCH_REPORT_VERDICTS_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -57,5 +56,3 @@ StatusOr<std::vector<Comparison>> CompareReports(
     const std::vector<std::string>& metrics);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_REPORT_VERDICTS_H_

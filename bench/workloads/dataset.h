@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_WORKLOADS_DATASET_H_
-#define STRATA_BENCH_WORKLOADS_DATASET_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -65,5 +64,3 @@ class Dataset {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_WORKLOADS_DATASET_H_

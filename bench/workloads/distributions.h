@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_WORKLOADS_DISTRIBUTIONS_H_
-#define STRATA_BENCH_WORKLOADS_DISTRIBUTIONS_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -91,5 +90,3 @@ class KeyChooser {
 };
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_WORKLOADS_DISTRIBUTIONS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_WORKLOADS_PROPERTIES_H_
-#define STRATA_BENCH_WORKLOADS_PROPERTIES_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -21,5 +20,3 @@ struct FileEntry {
 std::vector<FileEntry> ParseProperties(std::string_view text);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_WORKLOADS_PROPERTIES_H_

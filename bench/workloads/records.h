@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_WORKLOADS_RECORDS_H_
-#define STRATA_BENCH_WORKLOADS_RECORDS_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -53,5 +52,3 @@ StatusOr<Records> ReadRecords(const std::string& path,
 std::string DescribeRecords(const Records& records);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_WORKLOADS_RECORDS_H_

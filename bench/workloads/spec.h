@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_WORKLOADS_SPEC_H_
-#define STRATA_BENCH_WORKLOADS_SPEC_H_
+#pragma once
 
 #include <array>
 #include <cstddef>
@@ -139,5 +138,3 @@ WorkloadSpec YcsbDefaults();
 std::vector<WorkloadSpec> BuiltInWorkloads();
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_WORKLOADS_SPEC_H_

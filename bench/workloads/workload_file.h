@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_WORKLOADS_WORKLOAD_FILE_H_
-#define STRATA_BENCH_WORKLOADS_WORKLOAD_FILE_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -27,5 +26,3 @@ StatusOr<WorkloadSpec> ParseWorkloadFile(std::string_view bytes,
                                          const std::string& name);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_WORKLOADS_WORKLOAD_FILE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BENCH_WORKLOADS_YCSB_H_
-#define STRATA_BENCH_WORKLOADS_YCSB_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -23,5 +22,3 @@ Status ApplyYcsbProperties(const text::YamlFile& file,
                            WorkloadSpec* spec);
 
 }  // namespace strata::bench
-
-#endif  // STRATA_BENCH_WORKLOADS_YCSB_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_C_HANDLES_H_
-#define STRATA_BINDINGS_C_HANDLES_H_
+#pragma once
 
 #include <exception>
 #include <memory>
@@ -95,5 +94,3 @@ const strata_error* Create(Handle** output, const Body& body) {
 }
 
 }  // namespace strata::c
-
-#endif  // STRATA_BINDINGS_C_HANDLES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_C_KEEP_H_
-#define STRATA_BINDINGS_C_KEEP_H_
+#pragma once
 
 #include <vector>
 
@@ -13,5 +12,3 @@ using GapsOr = StatusOr<const strata_gap_list*>;
 GapsOr PublishGaps(StatusOr<std::vector<HistoryGap>> gaps);
 
 }  // namespace strata::c
-
-#endif  // STRATA_BINDINGS_C_KEEP_H_

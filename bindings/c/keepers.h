@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_C_KEEPERS_H_
-#define STRATA_BINDINGS_C_KEEPERS_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -57,5 +56,3 @@ class Keepers {
 };
 
 }  // namespace strata::c
-
-#endif  // STRATA_BINDINGS_C_KEEPERS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_C_LOG_H_
-#define STRATA_BINDINGS_C_LOG_H_
+#pragma once
 
 #include "strata/logger.h"
 
@@ -14,5 +13,3 @@ Logger* ProgramLogger();
 void FlushLog();
 
 }  // namespace strata::c
-
-#endif  // STRATA_BINDINGS_C_LOG_H_

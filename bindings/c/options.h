@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_C_OPTIONS_H_
-#define STRATA_BINDINGS_C_OPTIONS_H_
+#pragma once
 
 #include "strata/client_options.h"
 #include "strata/member.h"
@@ -24,5 +23,3 @@ StatusOr<RepairOptions> ParseRepairOptions(const char* const* settings);
 Status CheckLocation(const char* name, const char* location);
 
 }  // namespace strata::c
-
-#endif  // STRATA_BINDINGS_C_OPTIONS_H_

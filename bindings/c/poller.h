@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_C_POLLER_H_
-#define STRATA_BINDINGS_C_POLLER_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -51,5 +50,3 @@ class Poller : public Object, public std::enable_shared_from_this<Poller> {
 };
 
 }  // namespace strata::c
-
-#endif  // STRATA_BINDINGS_C_POLLER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_C_REQUESTS_H_
-#define STRATA_BINDINGS_C_REQUESTS_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -54,5 +53,3 @@ class RequestBuilder {
 };
 
 }  // namespace strata::c
-
-#endif  // STRATA_BINDINGS_C_REQUESTS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_C_RESULTS_H_
-#define STRATA_BINDINGS_C_RESULTS_H_
+#pragma once
 
 #include <cstddef>
 #include <forward_list>
@@ -84,5 +83,3 @@ ResultOr PublishResponse(const StatusOr<Response>& response) {
 }
 
 }  // namespace strata::c
-
-#endif  // STRATA_BINDINGS_C_RESULTS_H_

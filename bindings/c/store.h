@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_C_STORE_H_
-#define STRATA_BINDINGS_C_STORE_H_
+#pragma once
 
 #include <atomic>
 #include <memory>
@@ -106,5 +105,3 @@ const strata_error* With(const typename T::Handle* handle, Output* output,
 using StorePtr = std::shared_ptr<Store>;
 
 }  // namespace strata::c
-
-#endif  // STRATA_BINDINGS_C_STORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_C_TIMES_H_
-#define STRATA_BINDINGS_C_TIMES_H_
+#pragma once
 
 #include <algorithm>
 #include <chrono>
@@ -35,5 +34,3 @@ inline StatusOr<Duration> ToTtl(int64_t ttl_ms) {
 }
 
 }  // namespace strata::c
-
-#endif  // STRATA_BINDINGS_C_TIMES_H_

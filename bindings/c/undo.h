@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_C_UNDO_H_
-#define STRATA_BINDINGS_C_UNDO_H_
+#pragma once
 
 #include "base/status.h"
 #include "strata/c_undo.h"
@@ -13,5 +12,3 @@ StatusOr<const strata_revert_result*> PublishRevert(
     StatusOr<RevertResult> done);
 
 }  // namespace strata::c
-
-#endif  // STRATA_BINDINGS_C_UNDO_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_DISCOVERY_DISCOVERY_H_
-#define STRATA_CLIENT_DISCOVERY_DISCOVERY_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -68,5 +67,3 @@ StatusOr<std::string> JoinByDiscovery(Registry* registry,
                                       const Pause& pause, Logger* logger);
 
 }  // namespace strata::discovery
-
-#endif  // STRATA_CLIENT_DISCOVERY_DISCOVERY_H_

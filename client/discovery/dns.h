@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_DISCOVERY_DNS_H_
-#define STRATA_CLIENT_DISCOVERY_DNS_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -48,5 +47,3 @@ class Dns {
 };
 
 }  // namespace strata::discovery
-
-#endif  // STRATA_CLIENT_DISCOVERY_DNS_H_

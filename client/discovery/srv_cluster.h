@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_DISCOVERY_SRV_CLUSTER_H_
-#define STRATA_CLIENT_DISCOVERY_SRV_CLUSTER_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -26,5 +25,3 @@ StatusOr<std::string> FindSrvCluster(Dns* dns, const SrvRequest& request,
                                      Logger* logger);
 
 }  // namespace strata::discovery
-
-#endif  // STRATA_CLIENT_DISCOVERY_SRV_CLUSTER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_LIBRARY_GUARDED_CLIENT_H_
-#define STRATA_CLIENT_LIBRARY_GUARDED_CLIENT_H_
+#pragma once
 
 #include <memory>
 
@@ -13,5 +12,3 @@ StatusOr<std::unique_ptr<Client>> NewGuardedClient(
     StatusOr<std::unique_ptr<Db>> (*connect)(const ClientOptions&));
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_LIBRARY_GUARDED_CLIENT_H_

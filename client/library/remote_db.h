@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_LIBRARY_REMOTE_DB_H_
-#define STRATA_CLIENT_LIBRARY_REMOTE_DB_H_
+#pragma once
 
 #include <memory>
 
@@ -15,5 +14,3 @@ std::unique_ptr<Client> NewClientOn(const ClientOptions& options,
                                     std::unique_ptr<Channel> channel);
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_LIBRARY_REMOTE_DB_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_STORE_CODEC_H_
-#define STRATA_CLIENT_STORE_CODEC_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -45,5 +44,3 @@ std::vector<ClusterMember> DecodeMembers(std::string_view answer);
 Revision RevisionIn(std::string_view answer);
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_STORE_CODEC_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_STORE_DEADLINES_H_
-#define STRATA_CLIENT_STORE_DEADLINES_H_
+#pragma once
 
 #include <span>
 #include <string_view>
@@ -17,5 +16,3 @@ StatusOr<ViewSource::Deadlines> ReadDeadlines(
     Revision revision, bool serializable);
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_STORE_DEADLINES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_STORE_DIFF_H_
-#define STRATA_CLIENT_STORE_DIFF_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -25,5 +24,3 @@ DiffIterator Diff(ReadCall call, const DiffOptions& options, bool serializable);
 ReadView RemoteView(ReadCall call, bool serializable, Revision revision);
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_STORE_DIFF_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_STORE_DOWNLOAD_H_
-#define STRATA_CLIENT_STORE_DOWNLOAD_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -36,5 +35,3 @@ Status DownloadSnapshot(
     const std::function<Status(const DownloadPiece&)>& take);
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_STORE_DOWNLOAD_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_STORE_ERASE_H_
-#define STRATA_CLIENT_STORE_ERASE_H_
+#pragma once
 
 #include "base/status.h"
 #include "client/channel.h"
@@ -14,5 +13,3 @@ StatusOr<EraseResult> EraseCluster(Channel* channel, Duration timeout,
                                    const EraseWatch& progress);
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_STORE_ERASE_H_

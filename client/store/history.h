@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_STORE_HISTORY_H_
-#define STRATA_CLIENT_STORE_HISTORY_H_
+#pragma once
 
 #include <memory>
 #include <string_view>
@@ -35,5 +34,3 @@ StatusOr<std::unique_ptr<api::SelectedChanges>> Changes(
     bool serializable);
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_STORE_HISTORY_H_

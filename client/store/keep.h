@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_STORE_KEEP_H_
-#define STRATA_CLIENT_STORE_KEEP_H_
+#pragma once
 
 #include <string_view>
 #include <vector>
@@ -40,5 +39,3 @@ StatusOr<RangeResult> ReadPastRange(const ReadCall& call,
                                     bool serializable);
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_STORE_KEEP_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_STORE_RENEWALS_H_
-#define STRATA_CLIENT_STORE_RENEWALS_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -104,5 +103,3 @@ class LeaseKeeper {
 };
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_STORE_RENEWALS_H_

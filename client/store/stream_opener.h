@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_STORE_STREAM_OPENER_H_
-#define STRATA_CLIENT_STORE_STREAM_OPENER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -56,5 +55,3 @@ class StreamOpener {
 };
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_STORE_STREAM_OPENER_H_

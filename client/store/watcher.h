@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_STORE_WATCHER_H_
-#define STRATA_CLIENT_STORE_WATCHER_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -73,5 +72,3 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
 };
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_STORE_WATCHER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CLIENT_STORE_WATCHES_H_
-#define STRATA_CLIENT_STORE_WATCHES_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -152,5 +151,3 @@ class Watches {
 };
 
 }  // namespace strata::client
-
-#endif  // STRATA_CLIENT_STORE_WATCHES_H_

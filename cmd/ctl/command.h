@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_COMMAND_H_
-#define STRATA_CMD_CTL_COMMAND_H_
+#pragma once
 
 #include <istream>
 #include <map>
@@ -141,5 +140,3 @@ StatusOr<Response> Call(Context& context, std::string_view method,
 }
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_COMMAND_H_

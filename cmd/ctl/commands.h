@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_COMMANDS_H_
-#define STRATA_CMD_CTL_COMMANDS_H_
+#pragma once
 
 #include "cmd/ctl/line.h"
 
@@ -59,5 +58,3 @@ void AddTop(Command* root);
 void AddVersion(Command* root);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_COMMANDS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_CONTEXTS_H_
-#define STRATA_CMD_CTL_CONTEXTS_H_
+#pragma once
 
 #include <map>
 #include <string>
@@ -52,5 +51,3 @@ StatusOr<ContextsFile> ReadContexts(
 Status UseContext(Env* env, const ContextsFile& file, const std::string& name);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_CONTEXTS_H_

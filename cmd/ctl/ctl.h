@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_CTL_H_
-#define STRATA_CMD_CTL_CTL_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -13,5 +12,3 @@ namespace strata::ctl {
 int Run(const std::vector<std::string>& words, const World& world);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_CTL_H_

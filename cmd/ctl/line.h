@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_LINE_H_
-#define STRATA_CMD_CTL_LINE_H_
+#pragma once
 
 #include "cmd/line/command.h"
 #include "cmd/line/parse.h"
@@ -24,5 +23,3 @@ struct Group {
 };
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_LINE_H_

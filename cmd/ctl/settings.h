@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_SETTINGS_H_
-#define STRATA_CMD_CTL_SETTINGS_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -68,5 +67,3 @@ StatusOr<std::vector<std::string>> DiscoverEndpoints(const Settings& settings,
                                                      std::ostream* err);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_SETTINGS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_CHECK_CONFIG_H_
-#define STRATA_CMD_DAEMON_CHECK_CONFIG_H_
+#pragma once
 
 #include <ostream>
 
@@ -15,5 +14,3 @@ int CheckConfig(const StratadOptions& options, std::ostream* out,
                 std::ostream* err);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_CHECK_CONFIG_H_

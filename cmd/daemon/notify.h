@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_NOTIFY_H_
-#define STRATA_CMD_DAEMON_NOTIFY_H_
+#pragma once
 
 #include <string>
 
@@ -12,5 +11,3 @@ namespace strata::daemon {
 Status NotifyReady(const std::string& socket);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_NOTIFY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_PROXY_COMMANDS_H_
-#define STRATA_CMD_DAEMON_PROXY_COMMANDS_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -43,5 +42,3 @@ struct DiscoveryFlags {
 void AddDiscoveryFlags(DiscoveryFlags* target, line::Flags* flags);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_PROXY_COMMANDS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_PROXY_ENDPOINTS_H_
-#define STRATA_CMD_DAEMON_PROXY_ENDPOINTS_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -27,5 +26,3 @@ StatusOr<std::vector<proxy::FoundEndpoint>> ProxyEndpoints(
 StatusOr<std::string> ProxyListenAddress(const std::string& address);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_PROXY_ENDPOINTS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_REPLICATION_H_
-#define STRATA_CMD_DAEMON_REPLICATION_H_
+#pragma once
 
 #include <memory>
 
@@ -19,5 +18,3 @@ std::shared_ptr<Replication> NewReplication(const StratadOptions& options,
 Status CheckReplication(const StratadOptions& options);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_REPLICATION_H_

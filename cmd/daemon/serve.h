@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_SERVE_H_
-#define STRATA_CMD_DAEMON_SERVE_H_
+#pragma once
 
 #include <functional>
 
@@ -21,5 +20,3 @@ Status Serve(const StratadOptions& options, Logger* logger,
              const std::function<void(const Status&)>& on_fatal);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_SERVE_H_

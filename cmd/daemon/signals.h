@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_SIGNALS_H_
-#define STRATA_CMD_DAEMON_SIGNALS_H_
+#pragma once
 
 #include <memory>
 
@@ -40,5 +39,3 @@ class Signals {
 };
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_SIGNALS_H_

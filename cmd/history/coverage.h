@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_COVERAGE_H_
-#define STRATA_CMD_HISTORY_COVERAGE_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -38,5 +37,3 @@ inline bool IsAvoidable(const HistoryGap& gap) {
 std::string HowToKeepMore(const Db& db);
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_COVERAGE_H_

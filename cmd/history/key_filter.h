@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_KEY_FILTER_H_
-#define STRATA_CMD_HISTORY_KEY_FILTER_H_
+#pragma once
 
 #include <functional>
 #include <ostream>
@@ -77,5 +76,3 @@ class KeyFilter {
 readable::ObjectChange CompareRecords(const KeyDiff& records);
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_KEY_FILTER_H_

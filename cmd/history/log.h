@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_LOG_H_
-#define STRATA_CMD_HISTORY_LOG_H_
+#pragma once
 
 #include <functional>
 
@@ -15,5 +14,3 @@ Status VisitNewestFirst(Db* db, ChangesOptions options,
                         const std::function<bool(const WatchedChange&)>& visit);
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_LOG_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_OBJECT_FLAGS_H_
-#define STRATA_CMD_HISTORY_OBJECT_FLAGS_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -48,5 +47,3 @@ struct ObjectFlags {
 };
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_OBJECT_FLAGS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_POINT_H_
-#define STRATA_CMD_HISTORY_POINT_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -48,5 +47,3 @@ StatusOr<ReadView> ViewAt(const Db& db, const Point& point,
                           const KeyRange& range);
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_POINT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_PRESET_H_
-#define STRATA_CMD_HISTORY_PRESET_H_
+#pragma once
 
 #include <algorithm>
 #include <cstdint>
@@ -64,5 +63,3 @@ class Preset {
 };
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_PRESET_H_

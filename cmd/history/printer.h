@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_PRINTER_H_
-#define STRATA_CMD_HISTORY_PRINTER_H_
+#pragma once
 
 #include <memory>
 #include <ostream>
@@ -43,5 +42,3 @@ class Printer {
 };
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_PRINTER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_PURGE_H_
-#define STRATA_CMD_HISTORY_PURGE_H_
+#pragma once
 
 #include <ostream>
 #include <string_view>
@@ -40,5 +39,3 @@ void PrintRemnants(const EraseResult& erased, std::string_view places,
                    std::ostream& out);
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_PURGE_H_

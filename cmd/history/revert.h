@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_REVERT_H_
-#define STRATA_CMD_HISTORY_REVERT_H_
+#pragma once
 
 #include <istream>
 #include <optional>
@@ -52,5 +51,3 @@ line::Outcome RunRevert(Db* db, const RevertArguments& arguments,
                         const Screen& screen, std::istream* in);
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_REVERT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_RULES_H_
-#define STRATA_CMD_HISTORY_RULES_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -53,5 +52,3 @@ inline bool HasBudget(const KeepRule& rule) {
 }
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_RULES_H_

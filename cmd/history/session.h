@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_SESSION_H_
-#define STRATA_CMD_HISTORY_SESSION_H_
+#pragma once
 
 #include <functional>
 #include <istream>
@@ -24,5 +23,3 @@ struct Session {
 };
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_SESSION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_SHOW_H_
-#define STRATA_CMD_HISTORY_SHOW_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -85,5 +84,3 @@ Status ShowDeadlines(Db* db, const CommonArguments& arguments,
                      const Screen& screen);
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_SHOW_H_

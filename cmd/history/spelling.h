@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_SPELLING_H_
-#define STRATA_CMD_HISTORY_SPELLING_H_
+#pragma once
 
 #include <string>
 
@@ -34,5 +33,3 @@ inline void AddPrefixSwitch(bool* target, const std::string& help,
 }
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_SPELLING_H_

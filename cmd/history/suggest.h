@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_SUGGEST_H_
-#define STRATA_CMD_HISTORY_SUGGEST_H_
+#pragma once
 
 #include <cstdint>
 #include <ostream>
@@ -53,5 +52,3 @@ void NoteNoChange(Db* db, const ChangesOptions& selected,
                   std::string_view otherwise, std::ostream* err);
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_SUGGEST_H_

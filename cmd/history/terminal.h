@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_TERMINAL_H_
-#define STRATA_CMD_HISTORY_TERMINAL_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -25,5 +24,3 @@ class Palette {
 };
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_TERMINAL_H_

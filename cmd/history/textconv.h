@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_TEXTCONV_H_
-#define STRATA_CMD_HISTORY_TEXTCONV_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -14,5 +13,3 @@ StatusOr<std::string> RunTextconv(const std::string& command,
                                   std::string_view value);
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_TEXTCONV_H_

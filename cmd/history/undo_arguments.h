@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_UNDO_ARGUMENTS_H_
-#define STRATA_CMD_HISTORY_UNDO_ARGUMENTS_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -72,5 +71,3 @@ std::string SignatureText(const std::string& by);
 Status RefuseUnknownKeys(Db* db, const KeyBounds& keys, Revision target);
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_UNDO_ARGUMENTS_H_

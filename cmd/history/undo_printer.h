@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_UNDO_PRINTER_H_
-#define STRATA_CMD_HISTORY_UNDO_PRINTER_H_
+#pragma once
 
 #include <nlohmann/json.hpp>
 #include <span>
@@ -55,5 +54,3 @@ nlohmann::ordered_json ChangesJson(std::span<const UndoChange> changes,
 nlohmann::ordered_json KeysJson(std::span<const std::string> keys);
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_UNDO_PRINTER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_VALUE_PRINTER_H_
-#define STRATA_CMD_HISTORY_VALUE_PRINTER_H_
+#pragma once
 
 #include <ostream>
 #include <string>
@@ -26,5 +25,3 @@ Status PrintPatch(readable::OptionalValue before, readable::OptionalValue after,
                   std::ostream* out);
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_VALUE_PRINTER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_HISTORY_VALUE_SEARCH_H_
-#define STRATA_CMD_HISTORY_VALUE_SEARCH_H_
+#pragma once
 
 #include <functional>
 #include <set>
@@ -41,5 +40,3 @@ class ValueSearch {
 };
 
 }  // namespace strata::history
-
-#endif  // STRATA_CMD_HISTORY_VALUE_SEARCH_H_

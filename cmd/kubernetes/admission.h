@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_KUBERNETES_ADMISSION_H_
-#define STRATA_CMD_KUBERNETES_ADMISSION_H_
+#pragma once
 
 #include <map>
 #include <string>
@@ -47,5 +46,3 @@ class Admission {
 };
 
 }  // namespace strata::kubernetes
-
-#endif  // STRATA_CMD_KUBERNETES_ADMISSION_H_

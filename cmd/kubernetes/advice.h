@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_KUBERNETES_ADVICE_H_
-#define STRATA_CMD_KUBERNETES_ADVICE_H_
+#pragma once
 
 #include <string>
 
@@ -23,5 +22,3 @@ std::string CommandFor(Verdict::Kind kind, const Object& object, Revision past,
                        const CommandLine& line);
 
 }  // namespace strata::kubernetes
-
-#endif  // STRATA_CMD_KUBERNETES_ADVICE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_KUBERNETES_DELETIONS_H_
-#define STRATA_CMD_KUBERNETES_DELETIONS_H_
+#pragma once
 
 #include <map>
 #include <set>
@@ -68,5 +67,3 @@ class Deletions {
 };
 
 }  // namespace strata::kubernetes
-
-#endif  // STRATA_CMD_KUBERNETES_DELETIONS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_KUBERNETES_FACTS_H_
-#define STRATA_CMD_KUBERNETES_FACTS_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -98,5 +97,3 @@ bool DefinesVersion(const Tree& definition, const Tree& version);
 bool StoresVersion(const Tree& definition, const Tree& version);
 
 }  // namespace strata::kubernetes
-
-#endif  // STRATA_CMD_KUBERNETES_FACTS_H_

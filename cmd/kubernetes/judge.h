@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_KUBERNETES_JUDGE_H_
-#define STRATA_CMD_KUBERNETES_JUDGE_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -57,5 +56,3 @@ bool DropsClaims(const Tree& past, const Tree& now);
 std::string OwnerText(const Tree& reference);
 
 }  // namespace strata::kubernetes
-
-#endif  // STRATA_CMD_KUBERNETES_JUDGE_H_

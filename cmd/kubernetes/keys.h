@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_KUBERNETES_KEYS_H_
-#define STRATA_CMD_KUBERNETES_KEYS_H_
+#pragma once
 
 #include <set>
 #include <span>
@@ -49,5 +48,3 @@ StatusOr<std::string> FindKey(Db* db, const ObjectSelector& object,
                               std::string_view typed);
 
 }  // namespace strata::kubernetes
-
-#endif  // STRATA_CMD_KUBERNETES_KEYS_H_

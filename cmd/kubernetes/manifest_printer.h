@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_KUBERNETES_MANIFEST_PRINTER_H_
-#define STRATA_CMD_KUBERNETES_MANIFEST_PRINTER_H_
+#pragma once
 
 #include <cstdint>
 #include <ostream>
@@ -39,5 +38,3 @@ class ManifestPrinter {
 };
 
 }  // namespace strata::kubernetes
-
-#endif  // STRATA_CMD_KUBERNETES_MANIFEST_PRINTER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_KUBERNETES_OBJECT_H_
-#define STRATA_CMD_KUBERNETES_OBJECT_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -101,5 +100,3 @@ bool MayBeOwner(const ObjectKey& place, std::string_view kind,
 std::string DeleteCommand(const ObjectKey& place);
 
 }  // namespace strata::kubernetes
-
-#endif  // STRATA_CMD_KUBERNETES_OBJECT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_KUBERNETES_OBJECT_PLANNER_H_
-#define STRATA_CMD_KUBERNETES_OBJECT_PLANNER_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -102,5 +101,3 @@ class ObjectPlanner {
 };
 
 }  // namespace strata::kubernetes
-
-#endif  // STRATA_CMD_KUBERNETES_OBJECT_PLANNER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_KUBERNETES_REBASE_H_
-#define STRATA_CMD_KUBERNETES_REBASE_H_
+#pragma once
 
 #include <cstdint>
 #include <string_view>
@@ -24,5 +23,3 @@ StatusOr<undo::Fate> Reconsider(Db* db, std::string_view root,
                                 undo::Change* change);
 
 }  // namespace strata::kubernetes
-
-#endif  // STRATA_CMD_KUBERNETES_REBASE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_KUBERNETES_RELATED_H_
-#define STRATA_CMD_KUBERNETES_RELATED_H_
+#pragma once
 
 #include <map>
 #include <set>
@@ -75,5 +74,3 @@ StatusOr<Uninstall> FindUninstall(const std::string& root,
                                   const std::string& space, State last);
 
 }  // namespace strata::kubernetes
-
-#endif  // STRATA_CMD_KUBERNETES_RELATED_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_KUBERNETES_REVERT_RULES_H_
-#define STRATA_CMD_KUBERNETES_REVERT_RULES_H_
+#pragma once
 
 #include <string>
 #include <utility>
@@ -54,5 +53,3 @@ class RevertRules : public undo::ValueRules {
 };
 
 }  // namespace strata::kubernetes
-
-#endif  // STRATA_CMD_KUBERNETES_REVERT_RULES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_KUBERNETES_REVERT_WRITER_H_
-#define STRATA_CMD_KUBERNETES_REVERT_WRITER_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -21,5 +20,3 @@ Status WriteLater(Db* db, const std::string& root,
                   Revision* first);
 
 }  // namespace strata::kubernetes
-
-#endif  // STRATA_CMD_KUBERNETES_REVERT_WRITER_H_

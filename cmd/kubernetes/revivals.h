@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_KUBERNETES_REVIVALS_H_
-#define STRATA_CMD_KUBERNETES_REVIVALS_H_
+#pragma once
 
 #include <map>
 #include <set>
@@ -56,5 +55,3 @@ class Revivals {
 };
 
 }  // namespace strata::kubernetes
-
-#endif  // STRATA_CMD_KUBERNETES_REVIVALS_H_

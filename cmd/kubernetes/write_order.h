@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_KUBERNETES_WRITE_ORDER_H_
-#define STRATA_CMD_KUBERNETES_WRITE_ORDER_H_
+#pragma once
 
 #include <cstddef>
 #include <functional>
@@ -75,5 +74,3 @@ class WriteOrder {
 };
 
 }  // namespace strata::kubernetes
-
-#endif  // STRATA_CMD_KUBERNETES_WRITE_ORDER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_LINE_ARCHIVE_FLAGS_H_
-#define STRATA_CMD_LINE_ARCHIVE_FLAGS_H_
+#pragma once
 
 #include "cmd/line/flags.h"
 #include "strata/archive_options.h"
@@ -11,5 +10,3 @@ namespace strata::line {
 void AddArchiveAccessFlags(ArchiveOptions* options, Flags* flags);
 
 }  // namespace strata::line
-
-#endif  // STRATA_CMD_LINE_ARCHIVE_FLAGS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_LINE_COMMAND_H_
-#define STRATA_CMD_LINE_COMMAND_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -104,5 +103,3 @@ class CommandOf : public Command {
 };
 
 }  // namespace strata::line
-
-#endif  // STRATA_CMD_LINE_COMMAND_H_

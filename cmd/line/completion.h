@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_LINE_COMPLETION_H_
-#define STRATA_CMD_LINE_COMPLETION_H_
+#pragma once
 
 #include <string>
 
@@ -14,5 +13,3 @@ namespace strata::line {
 void AddCompletion(Command* root, const std::string& group);
 
 }  // namespace strata::line
-
-#endif  // STRATA_CMD_LINE_COMPLETION_H_

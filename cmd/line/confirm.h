@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_LINE_CONFIRM_H_
-#define STRATA_CMD_LINE_CONFIRM_H_
+#pragma once
 
 #include <istream>
 #include <ostream>
@@ -27,5 +26,3 @@ inline Outcome Confirm(std::istream* in, std::ostream* err,
 }
 
 }  // namespace strata::line
-
-#endif  // STRATA_CMD_LINE_CONFIRM_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_LINE_FLAGS_H_
-#define STRATA_CMD_LINE_FLAGS_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -119,5 +118,3 @@ Flag* WithByteUnits(Flag* number);
 std::string VariableName(const std::string& prefix, const std::string& flag);
 
 }  // namespace strata::line
-
-#endif  // STRATA_CMD_LINE_FLAGS_H_

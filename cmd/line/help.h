@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_LINE_HELP_H_
-#define STRATA_CMD_LINE_HELP_H_
+#pragma once
 
 #include <string>
 
@@ -21,5 +20,3 @@ void AddHelp(Command* root, const std::string& group);
 std::string FullName(const Command& command);
 
 }  // namespace strata::line
-
-#endif  // STRATA_CMD_LINE_HELP_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_LINE_NUMBERS_H_
-#define STRATA_CMD_LINE_NUMBERS_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -36,5 +35,3 @@ Status NumberError(const std::string& function, const std::string& text,
                    bool out_of_range);
 
 }  // namespace strata::line
-
-#endif  // STRATA_CMD_LINE_NUMBERS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_LINE_OUTCOME_H_
-#define STRATA_CMD_LINE_OUTCOME_H_
+#pragma once
 
 #include <string>
 #include <utility>
@@ -51,5 +50,3 @@ class Outcome {
 };
 
 }  // namespace strata::line
-
-#endif  // STRATA_CMD_LINE_OUTCOME_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_LINE_PARSE_H_
-#define STRATA_CMD_LINE_PARSE_H_
+#pragma once
 
 #include <cstddef>
 #include <optional>
@@ -38,5 +37,3 @@ std::optional<Status> HandleUsage(const ParsedLine& line, std::ostream* out);
 int Report(const Outcome& outcome, std::ostream* out, std::ostream* err);
 
 }  // namespace strata::line
-
-#endif  // STRATA_CMD_LINE_PARSE_H_

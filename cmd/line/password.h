@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_LINE_PASSWORD_H_
-#define STRATA_CMD_LINE_PASSWORD_H_
+#pragma once
 
 #include <string>
 
@@ -17,5 +16,3 @@ std::string WithoutPassword(const std::string& text);
 std::string WithoutPasswords(const std::string& message);
 
 }  // namespace strata::line
-
-#endif  // STRATA_CMD_LINE_PASSWORD_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_LINE_POSTGRES_LOG_H_
-#define STRATA_CMD_LINE_POSTGRES_LOG_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -24,5 +23,3 @@ std::shared_ptr<Replication> NewPostgresLog(const std::string& url,
 Status WithReplicationFlags(const Status& status);
 
 }  // namespace strata::line
-
-#endif  // STRATA_CMD_LINE_POSTGRES_LOG_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_LINE_PROCESS_H_
-#define STRATA_CMD_LINE_PROCESS_H_
+#pragma once
 
 #include <atomic>
 #include <map>
@@ -39,5 +38,3 @@ class CheckedOutput : private std::streambuf {
 };
 
 }  // namespace strata::line
-
-#endif  // STRATA_CMD_LINE_PROCESS_H_

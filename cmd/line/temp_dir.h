@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_LINE_TEMP_DIR_H_
-#define STRATA_CMD_LINE_TEMP_DIR_H_
+#pragma once
 
 #include <map>
 #include <string>
@@ -22,5 +21,3 @@ inline StatusOr<std::string> ChooseTempDir(
 }
 
 }  // namespace strata::line
-
-#endif  // STRATA_CMD_LINE_TEMP_DIR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_CONFINEMENT_H_
-#define STRATA_CMD_PROXY_CONFINEMENT_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -26,5 +25,3 @@ void ConfineMethods(client::Channel* cluster, const std::string& prefix,
 std::string ConfineMetrics(const std::string& text);
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_CONFINEMENT_H_

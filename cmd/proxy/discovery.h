@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_DISCOVERY_H_
-#define STRATA_CMD_PROXY_DISCOVERY_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -32,5 +31,3 @@ StatusOr<std::vector<FoundEndpoint>> KeepSecure(
     const std::string& ca_file, Env* env, Logger* logger);
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_DISCOVERY_H_

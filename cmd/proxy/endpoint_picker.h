@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_ENDPOINT_PICKER_H_
-#define STRATA_CMD_PROXY_ENDPOINT_PICKER_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -44,5 +43,3 @@ class EndpointPicker {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_ENDPOINT_PICKER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_ENDPOINT_SYNC_H_
-#define STRATA_CMD_PROXY_ENDPOINT_SYNC_H_
+#pragma once
 
 #include <string>
 
@@ -32,5 +31,3 @@ class EndpointSync {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_ENDPOINT_SYNC_H_

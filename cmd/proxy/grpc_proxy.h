@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_GRPC_PROXY_H_
-#define STRATA_CMD_PROXY_GRPC_PROXY_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -58,5 +57,3 @@ class GrpcProxy {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_GRPC_PROXY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_HTTP_PATHS_H_
-#define STRATA_CMD_PROXY_HTTP_PATHS_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -41,5 +40,3 @@ class HttpPaths {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_HTTP_PATHS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_KEEP_ALIVES_H_
-#define STRATA_CMD_PROXY_KEEP_ALIVES_H_
+#pragma once
 
 #include <map>
 #include <memory>
@@ -36,5 +35,3 @@ class KeepAlives {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_KEEP_ALIVES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_MEMBERS_H_
-#define STRATA_CMD_PROXY_MEMBERS_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -58,5 +57,3 @@ class Registration {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_MEMBERS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_PASSING_H_
-#define STRATA_CMD_PROXY_PASSING_H_
+#pragma once
 
 #include <functional>
 #include <string_view>
@@ -25,5 +24,3 @@ std::vector<rpc::StreamMethod> PassAllMethods(client::Channel* channel,
                                               const Witness& witness);
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_PASSING_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_TCP_GATEWAY_H_
-#define STRATA_CMD_PROXY_TCP_GATEWAY_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -47,5 +46,3 @@ class TcpGateway {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_TCP_GATEWAY_H_

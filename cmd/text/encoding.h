@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_TEXT_ENCODING_H_
-#define STRATA_CMD_TEXT_ENCODING_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -24,5 +23,3 @@ std::string DecodeText(std::string_view bytes);
 std::string_view HiddenMistake(std::string_view line);
 
 }  // namespace strata::text
-
-#endif  // STRATA_CMD_TEXT_ENCODING_H_

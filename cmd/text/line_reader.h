@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_TEXT_LINE_READER_H_
-#define STRATA_CMD_TEXT_LINE_READER_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -43,5 +42,3 @@ class LineReader {
 std::string_view WithoutLineEnd(std::string_view line);
 
 }  // namespace strata::text
-
-#endif  // STRATA_CMD_TEXT_LINE_READER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_TEXT_POINT_IN_TIME_H_
-#define STRATA_CMD_TEXT_POINT_IN_TIME_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -27,5 +26,3 @@ std::string LocalTimeText(Timestamp time);
 std::string UtcTimeText(Timestamp time);
 
 }  // namespace strata::text
-
-#endif  // STRATA_CMD_TEXT_POINT_IN_TIME_H_

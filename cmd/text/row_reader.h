@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_TEXT_ROW_READER_H_
-#define STRATA_CMD_TEXT_ROW_READER_H_
+#pragma once
 
 #include <cstdint>
 #include <istream>
@@ -103,5 +102,3 @@ class RowReader {
 };
 
 }  // namespace strata::text
-
-#endif  // STRATA_CMD_TEXT_ROW_READER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_TEXT_STRINGS_H_
-#define STRATA_CMD_TEXT_STRINGS_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -48,5 +47,3 @@ std::string DidYouMean(std::string_view name,
 std::optional<bool> YamlBoolean(std::string_view scalar);
 
 }  // namespace strata::text
-
-#endif  // STRATA_CMD_TEXT_STRINGS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_TEXT_YAML_H_
-#define STRATA_CMD_TEXT_YAML_H_
+#pragma once
 
 #include <cstddef>
 #include <string>
@@ -52,5 +51,3 @@ struct YamlFile {
 StatusOr<YamlFile> ParseYaml(std::string_view bytes);
 
 }  // namespace strata::text
-
-#endif  // STRATA_CMD_TEXT_YAML_H_

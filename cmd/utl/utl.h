@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_UTL_H_
-#define STRATA_CMD_UTL_UTL_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -14,5 +13,3 @@ namespace strata::utl {
 int Run(const std::vector<std::string>& arguments, const Context& context);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_UTL_H_

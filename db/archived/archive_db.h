@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_ARCHIVED_ARCHIVE_DB_H_
-#define STRATA_DB_ARCHIVED_ARCHIVE_DB_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -25,5 +24,3 @@ StatusOr<std::unique_ptr<Db>> OpenArchiveDb(std::unique_ptr<Replays> replays,
                                             const std::string& timeline);
 
 }  // namespace strata::archived
-
-#endif  // STRATA_DB_ARCHIVED_ARCHIVE_DB_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_ARCHIVED_LINEAGE_H_
-#define STRATA_DB_ARCHIVED_LINEAGE_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -26,5 +25,3 @@ StatusOr<std::vector<Stretch>> ListStretches(Replays* replays,
                                              const std::string& timeline);
 
 }  // namespace strata::archived
-
-#endif  // STRATA_DB_ARCHIVED_LINEAGE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_ARCHIVED_OPTIONS_H_
-#define STRATA_DB_ARCHIVED_OPTIONS_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -25,5 +24,3 @@ struct Options {
 };
 
 }  // namespace strata::archived
-
-#endif  // STRATA_DB_ARCHIVED_OPTIONS_H_

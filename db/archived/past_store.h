@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_ARCHIVED_PAST_STORE_H_
-#define STRATA_DB_ARCHIVED_PAST_STORE_H_
+#pragma once
 
 #include <memory>
 #include <string_view>
@@ -69,5 +68,3 @@ class PastStore : public std::enable_shared_from_this<PastStore> {
 };
 
 }  // namespace strata::archived
-
-#endif  // STRATA_DB_ARCHIVED_PAST_STORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_ARCHIVED_POINT_H_
-#define STRATA_DB_ARCHIVED_POINT_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -32,5 +31,3 @@ StatusOr<ArchivePoint> OpenArchivePoint(Options options,
                                         const LiveCluster& cluster);
 
 }  // namespace strata::archived
-
-#endif  // STRATA_DB_ARCHIVED_POINT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_ARCHIVED_REPLAYS_H_
-#define STRATA_DB_ARCHIVED_REPLAYS_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -52,5 +51,3 @@ class Replays {
 };
 
 }  // namespace strata::archived
-
-#endif  // STRATA_DB_ARCHIVED_REPLAYS_H_

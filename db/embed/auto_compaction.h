@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_AUTO_COMPACTION_H_
-#define STRATA_DB_EMBED_AUTO_COMPACTION_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -120,5 +119,3 @@ class AutoCompaction {
 };
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_AUTO_COMPACTION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_CALL_GATE_H_
-#define STRATA_DB_EMBED_CALL_GATE_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -83,5 +82,3 @@ class CallGate {
 };
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_CALL_GATE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_CALLBACKS_H_
-#define STRATA_DB_EMBED_CALLBACKS_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -63,5 +62,3 @@ class LateReply {
 };
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_CALLBACKS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_DB_OPTIONS_H_
-#define STRATA_DB_EMBED_DB_OPTIONS_H_
+#pragma once
 
 #include <string>
 
@@ -31,5 +30,3 @@ Status CheckExistence(Env* env, const server::NodeOptions& node,
                       const DbOptions& options);
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_DB_OPTIONS_H_

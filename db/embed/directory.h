@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_DIRECTORY_H_
-#define STRATA_DB_EMBED_DIRECTORY_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -30,5 +29,3 @@ Status ExcludeOtherCreators(Env* env, const std::string& directory,
                             const std::function<Status()>& try_open);
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_DIRECTORY_H_

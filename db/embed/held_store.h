@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_HELD_STORE_H_
-#define STRATA_DB_EMBED_HELD_STORE_H_
+#pragma once
 
 #include <memory>
 #include <utility>
@@ -75,5 +74,3 @@ template <typename Body>
 }
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_HELD_STORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_HISTORY_SIZES_H_
-#define STRATA_DB_EMBED_HISTORY_SIZES_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -58,5 +57,3 @@ class HistorySizes {
 };
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_HISTORY_SIZES_H_

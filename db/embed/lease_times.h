@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_LEASE_TIMES_H_
-#define STRATA_DB_EMBED_LEASE_TIMES_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -48,5 +47,3 @@ class LeaseTimes {
 };
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_LEASE_TIMES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_LOCAL_DB_H_
-#define STRATA_DB_EMBED_LOCAL_DB_H_
+#pragma once
 
 #include <atomic>
 #include <memory>
@@ -71,5 +70,3 @@ class LocalDb final : public NodeDb {
 };
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_LOCAL_DB_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_NODE_DB_H_
-#define STRATA_DB_EMBED_NODE_DB_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -247,5 +246,3 @@ extern template class StoreDb<NodeDb>;
 Status HintIfClusterDirectory(const Status& error, const std::string& hint);
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_NODE_DB_H_

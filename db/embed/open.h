@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_OPEN_H_
-#define STRATA_DB_EMBED_OPEN_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -29,5 +28,3 @@ StatusOr<std::unique_ptr<Db>> OpenReadOnlyWithLog(const std::string& directory,
 DbOptions GuardedOptions(DbOptions options, const api::Guard::Opening& opening);
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_OPEN_H_

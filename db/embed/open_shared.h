@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_OPEN_SHARED_H_
-#define STRATA_DB_EMBED_OPEN_SHARED_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -14,5 +13,3 @@ StatusOr<std::unique_ptr<Db>> OpenShared(std::string directory,
                                          DbOptions options);
 
 }  // namespace strata::embed::shared
-
-#endif  // STRATA_DB_EMBED_OPEN_SHARED_H_

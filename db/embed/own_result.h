@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_OWN_RESULT_H_
-#define STRATA_DB_EMBED_OWN_RESULT_H_
+#pragma once
 
 #include "engine/requests.h"
 
@@ -14,5 +13,3 @@ void OwnBytes(DeleteRangeResult* result);
 void OwnBytes(TxnResult* result);
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_OWN_RESULT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_PENDING_CALLS_H_
-#define STRATA_DB_EMBED_PENDING_CALLS_H_
+#pragma once
 
 #include <algorithm>
 #include <memory>
@@ -100,5 +99,3 @@ class PendingCalls {
 };
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_PENDING_CALLS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_READ_ONLY_DB_H_
-#define STRATA_DB_EMBED_READ_ONLY_DB_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -32,5 +31,3 @@ StatusOr<TxnResult> ReadTxn(const engine::Store& store,
                             std::optional<Timestamp> hide_until = std::nullopt);
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_READ_ONLY_DB_H_

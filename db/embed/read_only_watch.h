@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_READ_ONLY_WATCH_H_
-#define STRATA_DB_EMBED_READ_ONLY_WATCH_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -67,5 +66,3 @@ StatusOr<std::unique_ptr<WatchReader>> WatchCurrentStore(
     std::shared_ptr<const Loop> clock, const WatchRequest& request);
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_READ_ONLY_WATCH_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_REUSED_REQUEST_H_
-#define STRATA_DB_EMBED_REUSED_REQUEST_H_
+#pragma once
 
 #include <atomic>
 #include <memory>
@@ -52,5 +51,3 @@ class ReusedRequest {
 };
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_REUSED_REQUEST_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_REVISION_TIMES_H_
-#define STRATA_DB_EMBED_REVISION_TIMES_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -45,5 +44,3 @@ class RevisionTimes {
 };
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_REVISION_TIMES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_SESSION_TIMES_H_
-#define STRATA_DB_EMBED_SESSION_TIMES_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -43,5 +42,3 @@ class SessionTimes {
 };
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_SESSION_TIMES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_STORE_DB_H_
-#define STRATA_DB_EMBED_STORE_DB_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -181,5 +180,3 @@ class StoreDb : public Db {
 };
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_STORE_DB_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_STORE_QUOTA_H_
-#define STRATA_DB_EMBED_STORE_QUOTA_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -66,5 +65,3 @@ class StoreQuota {
 };
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_STORE_QUOTA_H_

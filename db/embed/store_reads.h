@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_STORE_READS_H_
-#define STRATA_DB_EMBED_STORE_READS_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -45,5 +44,3 @@ StatusOr<std::vector<HistoryGap>> ReadGaps(const engine::Store& store,
 DbStats StatsOf(const engine::Store& store);
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_STORE_READS_H_

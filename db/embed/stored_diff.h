@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_STORED_DIFF_H_
-#define STRATA_DB_EMBED_STORED_DIFF_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -20,5 +19,3 @@ DiffIterator NewStoredDiff(ViewPins* pins,
                            std::function<Status()> check);
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_STORED_DIFF_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_VIEWS_H_
-#define STRATA_DB_EMBED_VIEWS_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -110,5 +109,3 @@ class LocalView : public ViewSource {
 Status CheckRangeRequest(const RangeRequest& request);
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_VIEWS_H_

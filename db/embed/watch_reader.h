@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_WATCH_READER_H_
-#define STRATA_DB_EMBED_WATCH_READER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -41,5 +40,3 @@ class WatchReaders {
 };
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_WATCH_READER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_WRITE_GATE_H_
-#define STRATA_DB_EMBED_WRITE_GATE_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -68,5 +67,3 @@ class WriteGate {
 };
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_WRITE_GATE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_WRITE_LIMITS_H_
-#define STRATA_DB_EMBED_WRITE_LIMITS_H_
+#pragma once
 
 #include "base/status.h"
 #include "proto/raft_internal.pb.h"
@@ -14,5 +13,3 @@ Status NameLimit(const Status& error,
                  const DbOptions& options);
 
 }  // namespace strata::embed
-
-#endif  // STRATA_DB_EMBED_WRITE_LIMITS_H_

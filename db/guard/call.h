@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_GUARD_CALL_H_
-#define STRATA_DB_GUARD_CALL_H_
+#pragma once
 
 #include <exception>
 #include <memory>
@@ -83,5 +82,3 @@ void Dispose(FaultDomain* domain, Pointer pointer) {
 }
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_GUARD_CALL_H_

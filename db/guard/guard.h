@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_GUARD_GUARD_H_
-#define STRATA_DB_GUARD_GUARD_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -88,5 +87,3 @@ StatusOr<ShrinkProgress> GuardShrink(
     Db* db, std::function<bool(const ShrinkProgress&)> progress);
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_GUARD_GUARD_H_

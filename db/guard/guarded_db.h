@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_GUARD_GUARDED_DB_H_
-#define STRATA_DB_GUARD_GUARDED_DB_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -66,5 +65,3 @@ class GuardedDb : public ForwardingDb<GuardedDb<Base, Runner>, Base> {
 };
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_GUARD_GUARDED_DB_H_

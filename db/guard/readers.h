@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_GUARD_READERS_H_
-#define STRATA_DB_GUARD_READERS_H_
+#pragma once
 
 #include <memory>
 
@@ -17,5 +16,3 @@ StatusOr<std::unique_ptr<WatchReader>> GuardReader(
     StatusOr<std::unique_ptr<WatchReader>> reader);
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_GUARD_READERS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_TXN_ATTEMPT_H_
-#define STRATA_DB_TXN_ATTEMPT_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -128,5 +127,3 @@ inline Status TooManyConflicts(int attempts) {
 }
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_TXN_ATTEMPT_H_

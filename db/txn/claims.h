@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_TXN_CLAIMS_H_
-#define STRATA_DB_TXN_CLAIMS_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -51,5 +50,3 @@ struct KnownClaims {
 };
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_TXN_CLAIMS_H_

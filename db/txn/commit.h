@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_TXN_COMMIT_H_
-#define STRATA_DB_TXN_COMMIT_H_
+#pragma once
 
 #include <optional>
 
@@ -14,5 +13,3 @@ StatusOr<std::optional<WriteResult>> CommitAttempt(Db* db, Attempt* attempt);
 bool AllowsOperations(Db* db, size_t count);
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_TXN_COMMIT_H_

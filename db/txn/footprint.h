@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_TXN_FOOTPRINT_H_
-#define STRATA_DB_TXN_FOOTPRINT_H_
+#pragma once
 
 #include <vector>
 
@@ -16,5 +15,3 @@ struct Footprint {
 };
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_TXN_FOOTPRINT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_TXN_INTERVAL_MAP_H_
-#define STRATA_DB_TXN_INTERVAL_MAP_H_
+#pragma once
 
 #include <iterator>
 #include <map>
@@ -76,5 +75,3 @@ class IntervalMap {
 };
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_TXN_INTERVAL_MAP_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_TXN_LOCK_SPANS_H_
-#define STRATA_DB_TXN_LOCK_SPANS_H_
+#pragma once
 
 #include <string>
 #include <utility>
@@ -41,5 +40,3 @@ class LockSpans {
 };
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_TXN_LOCK_SPANS_H_

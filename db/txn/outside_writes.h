@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_TXN_OUTSIDE_WRITES_H_
-#define STRATA_DB_TXN_OUTSIDE_WRITES_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -49,5 +48,3 @@ class OpenAttempts {
 Status RefuseOutsideWrite(Db* db);
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_TXN_OUTSIDE_WRITES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_TXN_PRIORITY_H_
-#define STRATA_DB_TXN_PRIORITY_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -75,5 +74,3 @@ class Priority {
 };
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_TXN_PRIORITY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_TXN_TURN_LEASES_H_
-#define STRATA_DB_TXN_TURN_LEASES_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -58,5 +57,3 @@ class HeldLeases {
 };
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_TXN_TURN_LEASES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_TXN_TURN_QUEUE_H_
-#define STRATA_DB_TXN_TURN_QUEUE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -125,5 +124,3 @@ class TurnQueue {
 };
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_TXN_TURN_QUEUE_H_

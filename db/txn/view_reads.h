@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_TXN_VIEW_READS_H_
-#define STRATA_DB_TXN_VIEW_READS_H_
+#pragma once
 
 #include "strata/db.h"
 
@@ -11,5 +10,3 @@ namespace strata::api {
 void ReadTransactionsFromViews(Db* db);
 
 }  // namespace strata::api
-
-#endif  // STRATA_DB_TXN_VIEW_READS_H_

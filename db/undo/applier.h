@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_UNDO_APPLIER_H_
-#define STRATA_DB_UNDO_APPLIER_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -76,5 +75,3 @@ StatusOr<Fate> CurrentFate(Db* db, const Change& change);
 Status ApplyChanges(Db* db, Job* job, const ApplyOptions& options);
 
 }  // namespace strata::undo
-
-#endif  // STRATA_DB_UNDO_APPLIER_H_

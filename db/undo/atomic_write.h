@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_UNDO_ATOMIC_WRITE_H_
-#define STRATA_DB_UNDO_ATOMIC_WRITE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -93,5 +92,3 @@ class AtomicWrite {
 };
 
 }  // namespace strata::undo
-
-#endif  // STRATA_DB_UNDO_ATOMIC_WRITE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_UNDO_CHANGE_H_
-#define STRATA_DB_UNDO_CHANGE_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -144,5 +143,3 @@ struct Checkpoint {
 };
 
 }  // namespace strata::undo
-
-#endif  // STRATA_DB_UNDO_CHANGE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_UNDO_EXTENT_H_
-#define STRATA_DB_UNDO_EXTENT_H_
+#pragma once
 
 #include <cstdint>
 #include <span>
@@ -39,5 +38,3 @@ Status MeasureRevisions(Db* db, const RevertOptions& options,
                         std::span<Extent> extents);
 
 }  // namespace strata::undo
-
-#endif  // STRATA_DB_UNDO_EXTENT_H_

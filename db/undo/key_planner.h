@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_UNDO_KEY_PLANNER_H_
-#define STRATA_DB_UNDO_KEY_PLANNER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -41,5 +40,3 @@ StatusOr<std::vector<KeyBounds>> PlanChanges(
     const std::function<Status(Change)>& add);
 
 }  // namespace strata::undo
-
-#endif  // STRATA_DB_UNDO_KEY_PLANNER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_UNDO_KEY_RULES_H_
-#define STRATA_DB_UNDO_KEY_RULES_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -82,5 +81,3 @@ class KeyRules {
 };
 
 }  // namespace strata::undo
-
-#endif  // STRATA_DB_UNDO_KEY_RULES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_UNDO_LIMITS_H_
-#define STRATA_DB_UNDO_LIMITS_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -39,5 +38,3 @@ StatusOr<bool> ProbeLimits(Db* db, std::string_view key, const TxnSize& size,
                            std::span<const Compare> guards = {});
 
 }  // namespace strata::undo
-
-#endif  // STRATA_DB_UNDO_LIMITS_H_

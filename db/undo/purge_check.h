@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_UNDO_PURGE_CHECK_H_
-#define STRATA_DB_UNDO_PURGE_CHECK_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -32,5 +31,3 @@ class PurgeCheck {
 };
 
 }  // namespace strata::undo
-
-#endif  // STRATA_DB_UNDO_PURGE_CHECK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_UNDO_REMEDIES_H_
-#define STRATA_DB_UNDO_REMEDIES_H_
+#pragma once
 
 #include <span>
 #include <string>
@@ -28,5 +27,3 @@ std::string RemedyForRevision(const Db& db, const RevertOptions& options,
                               std::span<const std::string_view> keys);
 
 }  // namespace strata::undo
-
-#endif  // STRATA_DB_UNDO_REMEDIES_H_

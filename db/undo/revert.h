@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_UNDO_REVERT_H_
-#define STRATA_DB_UNDO_REVERT_H_
+#pragma once
 
 #include <optional>
 #include <vector>
@@ -43,5 +42,3 @@ StatusOr<RevertResult> Revert(Db* db, const RevertOptions& options,
                               const ValueRules& rules);
 
 }  // namespace strata::undo
-
-#endif  // STRATA_DB_UNDO_REVERT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_UNDO_REVISIONS_H_
-#define STRATA_DB_UNDO_REVISIONS_H_
+#pragma once
 
 #include <vector>
 
@@ -26,5 +25,3 @@ StatusOr<std::vector<RevisionDiff>> ReadRevisions(Db* db,
                                                   Revision latest);
 
 }  // namespace strata::undo
-
-#endif  // STRATA_DB_UNDO_REVISIONS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BACKENDS_BACKEND_DIR_H_
-#define STRATA_ENGINE_BACKENDS_BACKEND_DIR_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -88,5 +87,3 @@ StatusOr<uint64_t> CopyToBackend(Env* env, const View& rows,
                                  const ConvertOptions& options, Logger* logger);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_BACKENDS_BACKEND_DIR_H_

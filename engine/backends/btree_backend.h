@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BACKENDS_BTREE_BACKEND_H_
-#define STRATA_ENGINE_BACKENDS_BTREE_BACKEND_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -36,5 +35,3 @@ Status ReplaceBtreeFile(Env* env, const std::string& from,
                         const std::string& to);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_BACKENDS_BTREE_BACKEND_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BACKENDS_LEVELDB_BACKEND_H_
-#define STRATA_ENGINE_BACKENDS_LEVELDB_BACKEND_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -59,5 +58,3 @@ StatusOr<std::unique_ptr<Backend>> OpenLeveldbBackend(
 bool LeveldbExists(Env* env, const std::string& directory);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_BACKENDS_LEVELDB_BACKEND_H_

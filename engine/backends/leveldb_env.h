@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BACKENDS_LEVELDB_ENV_H_
-#define STRATA_ENGINE_BACKENDS_LEVELDB_ENV_H_
+#pragma once
 
 #include <leveldb/env.h>
 #include <leveldb/status.h>
@@ -160,5 +159,3 @@ class LeveldbEnv : public leveldb::Env {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_BACKENDS_LEVELDB_ENV_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BACKENDS_LEVELDB_LOG_H_
-#define STRATA_ENGINE_BACKENDS_LEVELDB_LOG_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -51,5 +50,3 @@ std::optional<uint64_t> LogNumberOfManifestEdit(std::string_view record);
 uint32_t LeveldbMaskedCrc(uint32_t crc);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_BACKENDS_LEVELDB_LOG_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BACKENDS_MEM_BACKEND_H_
-#define STRATA_ENGINE_BACKENDS_MEM_BACKEND_H_
+#pragma once
 
 #include <memory>
 
@@ -12,5 +11,3 @@ namespace strata::engine {
 std::unique_ptr<Backend> NewMemBackend();
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_BACKENDS_MEM_BACKEND_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_CHECKER_H_
-#define STRATA_ENGINE_BTREE_CHECKER_H_
+#pragma once
 
 #include <functional>
 #include <optional>
@@ -112,5 +111,3 @@ class Checker {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_CHECKER_H_

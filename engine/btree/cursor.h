@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_CURSOR_H_
-#define STRATA_ENGINE_BTREE_CURSOR_H_
+#pragma once
 
 #include <optional>
 #include <string_view>
@@ -99,5 +98,3 @@ class Cursor : public View::Iterator {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_CURSOR_H_

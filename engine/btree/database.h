@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_DATABASE_H_
-#define STRATA_ENGINE_BTREE_DATABASE_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -52,5 +51,3 @@ StatusOr<std::unique_ptr<Backend>> OpenDatabase(
     Logger* logger, const SearchOptions& search = {});
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_DATABASE_H_

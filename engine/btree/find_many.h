@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_FIND_MANY_H_
-#define STRATA_ENGINE_BTREE_FIND_MANY_H_
+#pragma once
 
 #include <span>
 #include <string_view>
@@ -32,5 +31,3 @@ bool FindMany(const PageSource& source, const Bucket& bucket,
               const LeafTable* leaves = nullptr);
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_FIND_MANY_H_

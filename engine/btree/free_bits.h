@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_FREE_BITS_H_
-#define STRATA_ENGINE_BTREE_FREE_BITS_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -60,5 +59,3 @@ class FreeBits : public FreeRuns {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_FREE_BITS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_FREE_RUNS_H_
-#define STRATA_ENGINE_BTREE_FREE_RUNS_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -64,5 +63,3 @@ bool MergeRuns(std::vector<PageRun> sorted, std::vector<PageRun> more,
                std::vector<PageRun>* merged);
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_FREE_RUNS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_FREE_SEARCH_H_
-#define STRATA_ENGINE_BTREE_FREE_SEARCH_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -90,5 +89,3 @@ class FreeSearch {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_FREE_SEARCH_H_

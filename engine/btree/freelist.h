@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_FREELIST_H_
-#define STRATA_ENGINE_BTREE_FREELIST_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -97,5 +96,3 @@ class Freelist {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_FREELIST_H_

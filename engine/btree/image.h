@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_IMAGE_H_
-#define STRATA_ENGINE_BTREE_IMAGE_H_
+#pragma once
 
 #include <string>
 
@@ -19,5 +18,3 @@ Status WriteImage(const View* view, uint32_t page_size,
                   const Backend::Sink& sink);
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_IMAGE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_INSPECT_H_
-#define STRATA_ENGINE_BTREE_INSPECT_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -102,5 +101,3 @@ PageMap MapPages(const Tree& tree, const Checker::Report& report,
 uint64_t UsedBytes(const Page& page);
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_INSPECT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_LEAF_PASS_H_
-#define STRATA_ENGINE_BTREE_LEAF_PASS_H_
+#pragma once
 
 #include <map>
 #include <optional>
@@ -76,5 +75,3 @@ class LeafPass {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_LEAF_PASS_H_

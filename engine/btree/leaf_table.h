@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_LEAF_TABLE_H_
-#define STRATA_ENGINE_BTREE_LEAF_TABLE_H_
+#pragma once
 
 #include <algorithm>
 #include <atomic>
@@ -90,5 +89,3 @@ class LazyLeafTable {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_LEAF_TABLE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_PAGE_FILE_H_
-#define STRATA_ENGINE_BTREE_PAGE_FILE_H_
+#pragma once
 
 #include <algorithm>
 #include <array>
@@ -99,5 +98,3 @@ class PageFile {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_PAGE_FILE_H_

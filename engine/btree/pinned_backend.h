@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_PINNED_BACKEND_H_
-#define STRATA_ENGINE_BTREE_PINNED_BACKEND_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -72,5 +71,3 @@ class PinnedBackend final : public Backend {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_PINNED_BACKEND_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_SCRUBBER_H_
-#define STRATA_ENGINE_BTREE_SCRUBBER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -58,5 +57,3 @@ class Scrubber {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_SCRUBBER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_SHRINKER_H_
-#define STRATA_ENGINE_BTREE_SHRINKER_H_
+#pragma once
 
 #include <cstdint>
 
@@ -57,5 +56,3 @@ class Shrinker {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_SHRINKER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_STATE_H_
-#define STRATA_ENGINE_BTREE_STATE_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -103,5 +102,3 @@ class StateView : public MappedView {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_STATE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_TRANSACTION_H_
-#define STRATA_ENGINE_BTREE_TRANSACTION_H_
+#pragma once
 
 #include <deque>
 #include <span>
@@ -114,5 +113,3 @@ class Transaction : private NodeSink {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_TRANSACTION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_TREE_H_
-#define STRATA_ENGINE_BTREE_TREE_H_
+#pragma once
 
 #include <optional>
 #include <span>
@@ -124,5 +123,3 @@ class TreeMerge {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_TREE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_APPEND_ARRAY_H_
-#define STRATA_ENGINE_INDEX_APPEND_ARRAY_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -75,5 +74,3 @@ class AppendArray {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_APPEND_ARRAY_H_

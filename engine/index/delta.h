@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_DELTA_H_
-#define STRATA_ENGINE_INDEX_DELTA_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -94,5 +93,3 @@ class Delta final : public Layer {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_DELTA_H_

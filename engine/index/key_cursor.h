@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_KEY_CURSOR_H_
-#define STRATA_ENGINE_INDEX_KEY_CURSOR_H_
+#pragma once
 
 #include "engine/index/key_index.h"
 #include "engine/index/merge_cursor.h"
@@ -77,5 +76,3 @@ class KeyCursor {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_KEY_CURSOR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_KEY_FILTER_H_
-#define STRATA_ENGINE_INDEX_KEY_FILTER_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -68,5 +67,3 @@ struct alignas(64) FilterLine {
 static_assert(sizeof(FilterLine) == 64);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_KEY_FILTER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_KEY_INDEX_H_
-#define STRATA_ENGINE_INDEX_KEY_INDEX_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -174,5 +173,3 @@ class KeyIndex {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_KEY_INDEX_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_KEY_RECORD_H_
-#define STRATA_ENGINE_INDEX_KEY_RECORD_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -119,5 +118,3 @@ class RecordBuffer {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_KEY_RECORD_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_KEY_SLOTS_H_
-#define STRATA_ENGINE_INDEX_KEY_SLOTS_H_
+#pragma once
 
 #include <algorithm>
 #include <bit>
@@ -204,5 +203,3 @@ class KeySlots {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_KEY_SLOTS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_LAYER_H_
-#define STRATA_ENGINE_INDEX_LAYER_H_
+#pragma once
 
 #include <algorithm>
 #include <cstdint>
@@ -164,5 +163,3 @@ using Layers = std::vector<std::shared_ptr<const Layer>>;
 using LayerSpan = std::span<const std::shared_ptr<const Layer>>;
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_LAYER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_LAYER_MERGE_H_
-#define STRATA_ENGINE_INDEX_LAYER_MERGE_H_
+#pragma once
 
 #include <functional>
 #include <vector>
@@ -74,5 +73,3 @@ size_t ChooseByGarbage(LayerSpan layers, uint64_t garbage);
 size_t ChooseByCopies(LayerSpan layers, size_t value_bytes);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_LAYER_MERGE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_MEMTABLE_H_
-#define STRATA_ENGINE_INDEX_MEMTABLE_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -237,5 +236,3 @@ struct ReadState {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_MEMTABLE_H_

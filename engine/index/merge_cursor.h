@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_MERGE_CURSOR_H_
-#define STRATA_ENGINE_INDEX_MERGE_CURSOR_H_
+#pragma once
 
 #include <memory>
 #include <vector>
@@ -67,5 +66,3 @@ class MergeCursor {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_MERGE_CURSOR_H_

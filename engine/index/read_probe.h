@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_READ_PROBE_H_
-#define STRATA_ENGINE_INDEX_READ_PROBE_H_
+#pragma once
 
 #include <atomic>
 
@@ -19,5 +18,3 @@ inline std::atomic<void (*)()> read_probe = nullptr;
 }
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_READ_PROBE_H_

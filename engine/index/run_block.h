@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_RUN_BLOCK_H_
-#define STRATA_ENGINE_INDEX_RUN_BLOCK_H_
+#pragma once
 
 #include <cstdint>
 #include <cstring>
@@ -149,5 +148,3 @@ class BlockReader {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_RUN_BLOCK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_RUN_FORMAT_H_
-#define STRATA_ENGINE_INDEX_RUN_FORMAT_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -176,5 +175,3 @@ struct Footer {
 static_assert(sizeof(Footer) == 112);
 
 }  // namespace strata::engine::run_format
-
-#endif  // STRATA_ENGINE_INDEX_RUN_FORMAT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_RUN_WRITER_H_
-#define STRATA_ENGINE_INDEX_RUN_WRITER_H_
+#pragma once
 
 #include <array>
 #include <deque>
@@ -117,5 +116,3 @@ class RunWriter {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_RUN_WRITER_H_

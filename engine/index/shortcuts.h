@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_SHORTCUTS_H_
-#define STRATA_ENGINE_INDEX_SHORTCUTS_H_
+#pragma once
 
 #include <array>
 #include <bit>
@@ -78,5 +77,3 @@ struct alignas(64) ShortcutLine {
 static_assert(sizeof(ShortcutLine) == 64);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_SHORTCUTS_H_

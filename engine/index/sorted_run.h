@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_SORTED_RUN_H_
-#define STRATA_ENGINE_INDEX_SORTED_RUN_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -134,5 +133,3 @@ class SortedRun final : public Layer {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_SORTED_RUN_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_TIME_BLOCK_H_
-#define STRATA_ENGINE_INDEX_TIME_BLOCK_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -85,5 +84,3 @@ class TimeBlock {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_TIME_BLOCK_H_

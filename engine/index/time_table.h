@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_TIME_TABLE_H_
-#define STRATA_ENGINE_INDEX_TIME_TABLE_H_
+#pragma once
 
 #include <functional>
 #include <vector>
@@ -75,5 +74,3 @@ bool IsTimeBlockKey(std::string_view key);
 Status ResealTimes(const View& view, Revision last, Batch* batch);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_TIME_TABLE_H_

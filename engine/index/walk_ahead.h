@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_INDEX_WALK_AHEAD_H_
-#define STRATA_ENGINE_INDEX_WALK_AHEAD_H_
+#pragma once
 
 #include <algorithm>
 #include <cstdint>
@@ -86,5 +85,3 @@ class WalkAhead {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_INDEX_WALK_AHEAD_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_BLOCK_CACHE_H_
-#define STRATA_ENGINE_KEEP_BLOCK_CACHE_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -96,5 +95,3 @@ class BlockCache {
 };
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_BLOCK_CACHE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_BLOCKS_H_
-#define STRATA_ENGINE_KEEP_BLOCKS_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -198,5 +197,3 @@ class BlockEncoder {
 };
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_BLOCKS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_BYTE_SAMPLER_H_
-#define STRATA_ENGINE_KEEP_BYTE_SAMPLER_H_
+#pragma once
 
 #include <cmath>
 #include <numbers>
@@ -69,5 +68,3 @@ class ByteSampler {
 };
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_BYTE_SAMPLER_H_

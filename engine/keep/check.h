@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_CHECK_H_
-#define STRATA_ENGINE_KEEP_CHECK_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -38,5 +37,3 @@ class TableChecker {
 };
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_CHECK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_CODING_H_
-#define STRATA_ENGINE_KEEP_CODING_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -134,5 +133,3 @@ StatusOr<T> DecodeRow(std::string_view key, std::string_view row) {
 }
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_CODING_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_EDITOR_H_
-#define STRATA_ENGINE_KEEP_EDITOR_H_
+#pragma once
 
 #include <span>
 #include <string>
@@ -102,5 +101,3 @@ class Editor {
 };
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_EDITOR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_JOURNAL_READER_H_
-#define STRATA_ENGINE_KEEP_JOURNAL_READER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -95,5 +94,3 @@ class JournalReader {
 };
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_JOURNAL_READER_H_

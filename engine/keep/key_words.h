@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_KEY_WORDS_H_
-#define STRATA_ENGINE_KEEP_KEY_WORDS_H_
+#pragma once
 
 #include <algorithm>
 #include <array>
@@ -65,5 +64,3 @@ class KeyWords {
 };
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_KEY_WORDS_H_

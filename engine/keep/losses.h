@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_LOSSES_H_
-#define STRATA_ENGINE_KEEP_LOSSES_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -51,5 +50,3 @@ void ForgetNames(const KeyBounds& purged, const Policy& policy,
                  std::vector<Loss>* losses);
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_LOSSES_H_

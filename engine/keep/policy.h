@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_POLICY_H_
-#define STRATA_ENGINE_KEEP_POLICY_H_
+#pragma once
 
 #include <algorithm>
 #include <cstdint>
@@ -261,5 +260,3 @@ void Fields(auto& io, Policy& m) {
 }
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_POLICY_H_

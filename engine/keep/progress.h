@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_PROGRESS_H_
-#define STRATA_ENGINE_KEEP_PROGRESS_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -187,5 +186,3 @@ StatusOr<Progress> DecodeProgress(std::string_view progress_row,
 StatusOr<Progress> ReadProgress(const View& view);
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_PROGRESS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_ROW_CURSOR_H_
-#define STRATA_ENGINE_KEEP_ROW_CURSOR_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -122,5 +121,3 @@ class RowCursor {
 StatusOr<Floor> ReadMark(RowCursor* row, std::string_view key);
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_ROW_CURSOR_H_

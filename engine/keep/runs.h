@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_RUNS_H_
-#define STRATA_ENGINE_KEEP_RUNS_H_
+#pragma once
 
 #include <cstdint>
 
@@ -37,5 +36,3 @@ Status MergeSome(const View& view, bool drains, Editor* editor,
                  Progress* progress);
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_RUNS_H_

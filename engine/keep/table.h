@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_TABLE_H_
-#define STRATA_ENGINE_KEEP_TABLE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -73,5 +72,3 @@ Status ForEachRow(const View& view, std::string_view from,
                   const VisitRow& visit);
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_TABLE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_VERSION_READER_H_
-#define STRATA_ENGINE_KEEP_VERSION_READER_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -89,5 +88,3 @@ class VersionReader {
 };
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_VERSION_READER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_WRITER_HASH_H_
-#define STRATA_ENGINE_KEEP_WRITER_HASH_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -33,5 +32,3 @@ struct WriterHash {
 };
 
 }  // namespace strata::engine::keep
-
-#endif  // STRATA_ENGINE_KEEP_WRITER_HASH_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_CHANGED_KEYS_H_
-#define STRATA_ENGINE_KEYSPACE_CHANGED_KEYS_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -95,5 +94,3 @@ class ChangedKeys {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_CHANGED_KEYS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_COMPACTION_HASH_H_
-#define STRATA_ENGINE_KEYSPACE_COMPACTION_HASH_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -70,5 +69,3 @@ class CompactionHash {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_COMPACTION_HASH_H_

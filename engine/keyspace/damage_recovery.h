@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_DAMAGE_RECOVERY_H_
-#define STRATA_ENGINE_KEYSPACE_DAMAGE_RECOVERY_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -65,5 +64,3 @@ class DamageRecovery {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_DAMAGE_RECOVERY_H_

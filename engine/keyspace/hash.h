@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_HASH_H_
-#define STRATA_ENGINE_KEYSPACE_HASH_H_
+#pragma once
 
 #include <cstdint>
 #include <vector>
@@ -27,5 +26,3 @@ void KeepCompactionHash(Keyspace* keyspace, const CompactionHash& hash);
 StatusOr<uint32_t> HashTables(const View& view, Level level);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_HASH_H_

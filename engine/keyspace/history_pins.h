@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_HISTORY_PINS_H_
-#define STRATA_ENGINE_KEYSPACE_HISTORY_PINS_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -65,5 +64,3 @@ class HistoryPins {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_HISTORY_PINS_H_

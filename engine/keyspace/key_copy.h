@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_KEY_COPY_H_
-#define STRATA_ENGINE_KEYSPACE_KEY_COPY_H_
+#pragma once
 
 #include <optional>
 #include <string_view>
@@ -18,5 +17,3 @@ StatusOr<KeyCopy> ReadKeyCopy(const Keyspace& keyspace, std::string_view key,
                               std::optional<Revision> compacted = {});
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_KEY_COPY_H_

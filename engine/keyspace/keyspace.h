@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_KEYSPACE_H_
-#define STRATA_ENGINE_KEYSPACE_KEYSPACE_H_
+#pragma once
 
 #include <algorithm>
 #include <atomic>
@@ -114,5 +113,3 @@ struct Keyspace {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_KEYSPACE_H_

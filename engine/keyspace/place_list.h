@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_PLACE_LIST_H_
-#define STRATA_ENGINE_KEYSPACE_PLACE_LIST_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -61,5 +60,3 @@ class PlaceList {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_PLACE_LIST_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_RANGE_H_
-#define STRATA_ENGINE_KEYSPACE_RANGE_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -101,5 +100,3 @@ StatusOr<std::vector<std::string_view>> LiveKeys(const Keyspace& keyspace,
                                                  Arena* copies);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_RANGE_H_

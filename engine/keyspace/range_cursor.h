@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_RANGE_CURSOR_H_
-#define STRATA_ENGINE_KEYSPACE_RANGE_CURSOR_H_
+#pragma once
 
 #include <array>
 #include <memory>
@@ -151,5 +150,3 @@ class RangeCursor {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_RANGE_CURSOR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_READ_CHANGES_H_
-#define STRATA_ENGINE_KEYSPACE_READ_CHANGES_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -27,5 +26,3 @@ StatusOr<std::vector<KeyChange>> ReadKeyChanges(const Keyspace& keyspace,
                                                 Revision at, size_t max);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_READ_CHANGES_H_

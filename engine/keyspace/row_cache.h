@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_ROW_CACHE_H_
-#define STRATA_ENGINE_KEYSPACE_ROW_CACHE_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -109,5 +108,3 @@ class RowCache {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_ROW_CACHE_H_

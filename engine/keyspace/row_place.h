@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_ROW_PLACE_H_
-#define STRATA_ENGINE_KEYSPACE_ROW_PLACE_H_
+#pragma once
 
 #include <cstdint>
 #include <string_view>
@@ -48,5 +47,3 @@ struct WantedRow {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_ROW_PLACE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_ROW_READER_H_
-#define STRATA_ENGINE_KEYSPACE_ROW_READER_H_
+#pragma once
 
 #include <memory>
 #include <span>
@@ -89,5 +88,3 @@ class RowReader {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_ROW_READER_H_

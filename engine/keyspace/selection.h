@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_SELECTION_H_
-#define STRATA_ENGINE_KEYSPACE_SELECTION_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -147,5 +146,3 @@ class Selection {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_SELECTION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_SORTED_KEYS_H_
-#define STRATA_ENGINE_KEYSPACE_SORTED_KEYS_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -57,5 +56,3 @@ class SortedKeys {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_SORTED_KEYS_H_

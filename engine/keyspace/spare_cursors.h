@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_SPARE_CURSORS_H_
-#define STRATA_ENGINE_KEYSPACE_SPARE_CURSORS_H_
+#pragma once
 
 #include <memory>
 
@@ -31,5 +30,3 @@ class SpareCursors {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_SPARE_CURSORS_H_

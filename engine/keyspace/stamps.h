@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_STAMPS_H_
-#define STRATA_ENGINE_KEYSPACE_STAMPS_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -75,5 +74,3 @@ StatusOr<Revision> RevisionAt(const Keyspace& keyspace, Timestamp time,
                               std::optional<int64_t> wall_now = std::nullopt);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_STAMPS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_TIME_SEARCH_H_
-#define STRATA_ENGINE_KEYSPACE_TIME_SEARCH_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -143,5 +142,3 @@ class TimeSearch {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_TIME_SEARCH_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEYSPACE_TIME_TREE_H_
-#define STRATA_ENGINE_KEYSPACE_TIME_TREE_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -47,5 +46,3 @@ class TimeTree {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEYSPACE_TIME_TREE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_APPLIED_STATE_H_
-#define STRATA_ENGINE_STORE_APPLIED_STATE_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -142,5 +141,3 @@ class AppliedState {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_APPLIED_STATE_H_

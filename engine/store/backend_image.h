@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_BACKEND_IMAGE_H_
-#define STRATA_ENGINE_STORE_BACKEND_IMAGE_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -48,5 +47,3 @@ class BackendImage final : public StoreImage, public CompressedImage {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_BACKEND_IMAGE_H_

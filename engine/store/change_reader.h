@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_CHANGE_READER_H_
-#define STRATA_ENGINE_STORE_CHANGE_READER_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -84,5 +83,3 @@ class ChangeReader {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_CHANGE_READER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_COMPARE_H_
-#define STRATA_ENGINE_STORE_COMPARE_H_
+#pragma once
 
 #include "engine/requests.h"
 
@@ -16,5 +15,3 @@ bool HoldsForNoKey(const Compare& compare);
 int64_t ComparedNumber(CompareTarget target, const KeyValue& kv);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_COMPARE_H_

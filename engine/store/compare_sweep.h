@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_COMPARE_SWEEP_H_
-#define STRATA_ENGINE_STORE_COMPARE_SWEEP_H_
+#pragma once
 
 #include <unordered_map>
 
@@ -24,5 +23,3 @@ StatusOr<CompareResults> SweepCompares(const Keyspace& keyspace,
                                        const TxnRequest& txn);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_COMPARE_SWEEP_H_

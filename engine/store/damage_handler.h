@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_DAMAGE_HANDLER_H_
-#define STRATA_ENGINE_STORE_DAMAGE_HANDLER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -63,5 +62,3 @@ class DamageHandler final : public DamageRecovery {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_DAMAGE_HANDLER_H_

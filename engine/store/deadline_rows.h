@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_DEADLINE_ROWS_H_
-#define STRATA_ENGINE_STORE_DEADLINE_ROWS_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -63,5 +62,3 @@ struct DeadlineSummary {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_DEADLINE_ROWS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_DEADLINES_H_
-#define STRATA_ENGINE_STORE_DEADLINES_H_
+#pragma once
 
 #include <atomic>
 #include <cstddef>
@@ -142,5 +141,3 @@ class Deadlines {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_DEADLINES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_DIFF_READER_H_
-#define STRATA_ENGINE_STORE_DIFF_READER_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -89,5 +88,3 @@ class DiffReader {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_DIFF_READER_H_

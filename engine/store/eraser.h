@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_ERASER_H_
-#define STRATA_ENGINE_STORE_ERASER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -87,5 +86,3 @@ class Eraser {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_ERASER_H_

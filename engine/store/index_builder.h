@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_INDEX_BUILDER_H_
-#define STRATA_ENGINE_STORE_INDEX_BUILDER_H_
+#pragma once
 
 #include "base/logger.h"
 #include "base/status.h"
@@ -52,5 +51,3 @@ class IndexBuilder {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_INDEX_BUILDER_H_

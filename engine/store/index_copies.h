@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_INDEX_COPIES_H_
-#define STRATA_ENGINE_STORE_INDEX_COPIES_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -89,5 +88,3 @@ class CopySource {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_INDEX_COPIES_H_

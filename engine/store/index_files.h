@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_INDEX_FILES_H_
-#define STRATA_ENGINE_STORE_INDEX_FILES_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -99,5 +98,3 @@ KeyIndex::Options IndexOptions(const IndexFileOptions& options,
                                uint64_t file_bytes);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_INDEX_FILES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_INDEX_KEEPER_H_
-#define STRATA_ENGINE_STORE_INDEX_KEEPER_H_
+#pragma once
 
 #include <atomic>
 #include <memory>
@@ -190,5 +189,3 @@ class IndexKeeper {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_INDEX_KEEPER_H_

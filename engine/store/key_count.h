@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_KEY_COUNT_H_
-#define STRATA_ENGINE_STORE_KEY_COUNT_H_
+#pragma once
 
 #include <cstdint>
 
@@ -16,5 +15,3 @@ inline uint64_t CountKeys(const Store& store) {
 }
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_KEY_COUNT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_KEY_WITH_DEADLINE_H_
-#define STRATA_ENGINE_STORE_KEY_WITH_DEADLINE_H_
+#pragma once
 
 #include <optional>
 #include <string_view>
@@ -31,5 +30,3 @@ inline StatusOr<RangeWithDeadline> ReadKeyWithDeadline(const Store& store,
 }
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_KEY_WITH_DEADLINE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_LEASE_TABLE_H_
-#define STRATA_ENGINE_STORE_LEASE_TABLE_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -69,5 +68,3 @@ class LeaseTable {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_LEASE_TABLE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_OPEN_STORE_H_
-#define STRATA_ENGINE_STORE_OPEN_STORE_H_
+#pragma once
 
 #include <memory>
 #include <string_view>
@@ -30,5 +29,3 @@ StatusOr<std::unique_ptr<Store>> OpenStore(std::unique_ptr<Backend> backend,
                                            Logger* logger);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_OPEN_STORE_H_

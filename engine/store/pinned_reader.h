@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_PINNED_READER_H_
-#define STRATA_ENGINE_STORE_PINNED_READER_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -94,5 +93,3 @@ class PinnedReader {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_PINNED_READER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_RANGE_USAGE_H_
-#define STRATA_ENGINE_STORE_RANGE_USAGE_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -98,5 +97,3 @@ class UsageScan {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_RANGE_USAGE_H_

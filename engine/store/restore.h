@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_RESTORE_H_
-#define STRATA_ENGINE_STORE_RESTORE_H_
+#pragma once
 
 #include <algorithm>
 #include <optional>
@@ -44,5 +43,3 @@ StatusOr<Restored> Restore(const View& view, const StoreOptions& options,
                            NamedIndexFile named = NamedIndexFile::kUse);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_RESTORE_H_

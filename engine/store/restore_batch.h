@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_RESTORE_BATCH_H_
-#define STRATA_ENGINE_STORE_RESTORE_BATCH_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -80,5 +79,3 @@ class RestoreBatch {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_RESTORE_BATCH_H_

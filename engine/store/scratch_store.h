@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_SCRATCH_STORE_H_
-#define STRATA_ENGINE_STORE_SCRATCH_STORE_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -40,5 +39,3 @@ class ScratchStore {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_SCRATCH_STORE_H_

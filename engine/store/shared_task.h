@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_SHARED_TASK_H_
-#define STRATA_ENGINE_STORE_SHARED_TASK_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -46,5 +45,3 @@ class SharedTask {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_SHARED_TASK_H_

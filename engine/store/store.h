@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_STORE_H_
-#define STRATA_ENGINE_STORE_STORE_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -255,5 +254,3 @@ class Store {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_STORE_H_

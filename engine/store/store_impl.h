@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_STORE_IMPL_H_
-#define STRATA_ENGINE_STORE_STORE_IMPL_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -188,5 +187,3 @@ class StoreImpl final : public Store {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_STORE_IMPL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_STORE_TRANSACTION_H_
-#define STRATA_ENGINE_STORE_TRANSACTION_H_
+#pragma once
 
 #include <cstddef>
 #include <set>
@@ -59,5 +58,3 @@ class Transaction {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_STORE_TRANSACTION_H_

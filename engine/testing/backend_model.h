@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_TESTING_BACKEND_MODEL_H_
-#define STRATA_ENGINE_TESTING_BACKEND_MODEL_H_
+#pragma once
 
 #include <map>
 #include <string>
@@ -95,5 +94,3 @@ class BatchSeries {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_TESTING_BACKEND_MODEL_H_

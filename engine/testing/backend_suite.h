@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_TESTING_BACKEND_SUITE_H_
-#define STRATA_ENGINE_TESTING_BACKEND_SUITE_H_
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -46,5 +45,3 @@ class BackendSuite : public testing::TestWithParam<BackendSetup> {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_TESTING_BACKEND_SUITE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_TESTING_DISK_BED_H_
-#define STRATA_ENGINE_TESTING_DISK_BED_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -55,5 +54,3 @@ class DiskBed {
 };
 
 }  // namespace strata::testing
-
-#endif  // STRATA_ENGINE_TESTING_DISK_BED_H_

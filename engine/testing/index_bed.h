@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_TESTING_INDEX_BED_H_
-#define STRATA_ENGINE_TESTING_INDEX_BED_H_
+#pragma once
 
 #include <algorithm>
 #include <chrono>
@@ -116,5 +115,3 @@ inline std::string Rows(Env* env) {
 }
 
 }  // namespace strata::testing::index_bed
-
-#endif  // STRATA_ENGINE_TESTING_INDEX_BED_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_TESTING_INDEX_MODEL_H_
-#define STRATA_ENGINE_TESTING_INDEX_MODEL_H_
+#pragma once
 
 #include <algorithm>
 #include <map>
@@ -223,5 +222,3 @@ class IndexModel {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_TESTING_INDEX_MODEL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_TESTING_KEPT_FIXTURE_H_
-#define STRATA_ENGINE_TESTING_KEPT_FIXTURE_H_
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -494,5 +493,3 @@ class KeptTest : public ::testing::Test {
 };
 
 }  // namespace strata::engine::kept_test
-
-#endif  // STRATA_ENGINE_TESTING_KEPT_FIXTURE_H_

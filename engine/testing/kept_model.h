@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_TESTING_KEPT_MODEL_H_
-#define STRATA_ENGINE_TESTING_KEPT_MODEL_H_
+#pragma once
 
 #include <algorithm>
 #include <cstdint>
@@ -81,5 +80,3 @@ struct KeptModel {
 };
 
 }  // namespace strata::testing
-
-#endif  // STRATA_ENGINE_TESTING_KEPT_MODEL_H_

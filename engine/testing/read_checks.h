@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_TESTING_READ_CHECKS_H_
-#define STRATA_ENGINE_TESTING_READ_CHECKS_H_
+#pragma once
 
 #include <algorithm>
 #include <functional>
@@ -86,5 +85,3 @@ inline bool PageAgrees(const engine::Store& store, const RangeRequest& page) {
 }
 
 }  // namespace strata::testing
-
-#endif  // STRATA_ENGINE_TESTING_READ_CHECKS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_TESTING_STORE_MODEL_H_
-#define STRATA_ENGINE_TESTING_STORE_MODEL_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -69,5 +68,3 @@ class StoreModel {
 };
 
 }  // namespace strata::testing
-
-#endif  // STRATA_ENGINE_TESTING_STORE_MODEL_H_

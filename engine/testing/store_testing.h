@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_TESTING_STORE_TESTING_H_
-#define STRATA_ENGINE_TESTING_STORE_TESTING_H_
+#pragma once
 
 #include <deque>
 #include <memory>
@@ -76,5 +75,3 @@ DeleteRangeRequest ToDelete(const TranscriptCommand& command);
 void FlushAndWait(engine::Store* store);
 
 }  // namespace strata::testing
-
-#endif  // STRATA_ENGINE_TESTING_STORE_TESTING_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_TESTING_WATCH_WORLD_H_
-#define STRATA_ENGINE_TESTING_WATCH_WORLD_H_
+#pragma once
 
 #include <chrono>
 #include <map>
@@ -116,5 +115,3 @@ class WatchWorld {
 };
 
 }  // namespace strata::testing
-
-#endif  // STRATA_ENGINE_TESTING_WATCH_WORLD_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_TESTING_WORK_BED_H_
-#define STRATA_ENGINE_TESTING_WORK_BED_H_
+#pragma once
 
 #include <algorithm>
 #include <memory>
@@ -119,5 +118,3 @@ class WorkBed {
 };
 
 }  // namespace strata::testing
-
-#endif  // STRATA_ENGINE_TESTING_WORK_BED_H_

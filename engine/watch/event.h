@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WATCH_EVENT_H_
-#define STRATA_ENGINE_WATCH_EVENT_H_
+#pragma once
 
 #include <mutex>
 #include <string>
@@ -75,5 +74,3 @@ class WatchEvent {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WATCH_EVENT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WATCH_HUB_IMPL_H_
-#define STRATA_ENGINE_WATCH_HUB_IMPL_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -235,5 +234,3 @@ class WatchHubImpl final : public WatchHub {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WATCH_HUB_IMPL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WATCH_INTEREST_H_
-#define STRATA_ENGINE_WATCH_INTEREST_H_
+#pragma once
 
 #include <cstddef>
 #include <memory>
@@ -123,5 +122,3 @@ class InterestIndex {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WATCH_INTEREST_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WATCH_LARGE_REVISION_H_
-#define STRATA_ENGINE_WATCH_LARGE_REVISION_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -109,5 +108,3 @@ class LargeRevision {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WATCH_LARGE_REVISION_H_

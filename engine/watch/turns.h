@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WATCH_TURNS_H_
-#define STRATA_ENGINE_WATCH_TURNS_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -44,5 +43,3 @@ class Turns {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WATCH_TURNS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WATCH_WATCH_HUB_H_
-#define STRATA_ENGINE_WATCH_WATCH_HUB_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -199,5 +198,3 @@ class WatchHub {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WATCH_WATCH_HUB_H_

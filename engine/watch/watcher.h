@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WATCH_WATCHER_H_
-#define STRATA_ENGINE_WATCH_WATCHER_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -128,5 +127,3 @@ class Stream : public std::enable_shared_from_this<Stream> {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WATCH_WATCHER_H_

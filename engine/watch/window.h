@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WATCH_WINDOW_H_
-#define STRATA_ENGINE_WATCH_WINDOW_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -112,5 +111,3 @@ class EventWindow {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WATCH_WINDOW_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WORK_COMPACTION_HASHER_H_
-#define STRATA_ENGINE_WORK_COMPACTION_HASHER_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -45,5 +44,3 @@ class CompactionHasher {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WORK_COMPACTION_HASHER_H_

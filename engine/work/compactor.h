@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WORK_COMPACTOR_H_
-#define STRATA_ENGINE_WORK_COMPACTOR_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -224,5 +223,3 @@ class Compactor {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WORK_COMPACTOR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WORK_CONVERSION_H_
-#define STRATA_ENGINE_WORK_CONVERSION_H_
+#pragma once
 
 #include <optional>
 
@@ -45,5 +44,3 @@ class RowConversion {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WORK_CONVERSION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WORK_ERASE_QUEUE_H_
-#define STRATA_ENGINE_WORK_ERASE_QUEUE_H_
+#pragma once
 
 #include <algorithm>
 #include <cstddef>
@@ -54,5 +53,3 @@ class EraseQueue {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WORK_ERASE_QUEUE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WORK_MEMTABLE_FLUSHER_H_
-#define STRATA_ENGINE_WORK_MEMTABLE_FLUSHER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -167,5 +166,3 @@ class MemtableFlusher {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WORK_MEMTABLE_FLUSHER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WORK_SCRUB_H_
-#define STRATA_ENGINE_WORK_SCRUB_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -54,5 +53,3 @@ class Scrub {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WORK_SCRUB_H_

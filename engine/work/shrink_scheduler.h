@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WORK_SHRINK_SCHEDULER_H_
-#define STRATA_ENGINE_WORK_SHRINK_SCHEDULER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -113,5 +112,3 @@ class ShrinkScheduler {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WORK_SHRINK_SCHEDULER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WORK_WORKER_H_
-#define STRATA_ENGINE_WORK_WORKER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -107,5 +106,3 @@ void Worker::Post(Object* object, void (Object::*step)(), Duration delay) {
 }
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WORK_WORKER_H_

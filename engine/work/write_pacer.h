@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_WORK_WRITE_PACER_H_
-#define STRATA_ENGINE_WORK_WRITE_PACER_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -89,5 +88,3 @@ inline uint64_t RowBytes(const BackendSizes& sizes) {
 }
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_WORK_WRITE_PACER_H_

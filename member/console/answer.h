@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_ANSWER_H_
-#define STRATA_MEMBER_CONSOLE_ANSWER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -42,5 +41,3 @@ void AwaitCredentials(
     std::function<void(const StatusOr<server::KeptCredentials>&)> done);
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_ANSWER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_CHANGE_FILTER_H_
-#define STRATA_MEMBER_CONSOLE_CHANGE_FILTER_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -36,5 +35,3 @@ class ChangeFilter {
 };
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_CHANGE_FILTER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_CHANGE_LIST_H_
-#define STRATA_MEMBER_CONSOLE_CHANGE_LIST_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -39,5 +38,3 @@ StatusOr<Json> ListChanges(const engine::Store& store,
                            const ChangeListRequest& request, Decoder* decoder);
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_CHANGE_LIST_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_CLUSTER_ROUTES_H_
-#define STRATA_MEMBER_CONSOLE_CLUSTER_ROUTES_H_
+#pragma once
 
 #include <functional>
 #include <vector>
@@ -35,5 +34,3 @@ std::vector<rpc::HttpRoute> ClusterRoutes(
     std::function<std::vector<rpc::peer::PeerStats>()> peers);
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_CLUSTER_ROUTES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_CONSOLE_H_
-#define STRATA_MEMBER_CONSOLE_CONSOLE_H_
+#pragma once
 
 #include <functional>
 #include <vector>
@@ -44,5 +43,3 @@ std::vector<rpc::HttpRoute> ConsoleRoutes(
 rpc::HttpRoute RootRoute();
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_CONSOLE_H_

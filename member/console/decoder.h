@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_DECODER_H_
-#define STRATA_MEMBER_CONSOLE_DECODER_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -54,5 +53,3 @@ class Decoder {
 };
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_DECODER_H_

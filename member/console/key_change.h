@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_KEY_CHANGE_H_
-#define STRATA_MEMBER_CONSOLE_KEY_CHANGE_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -56,5 +55,3 @@ struct ChangedValues {
 };
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_KEY_CHANGE_H_

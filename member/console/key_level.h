@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_KEY_LEVEL_H_
-#define STRATA_MEMBER_CONSOLE_KEY_LEVEL_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -43,5 +42,3 @@ StatusOr<KeyLevel> ReadKeyLevel(const engine::Store& store,
                                 const KeyLevelRequest& request);
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_KEY_LEVEL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_KEY_ROUTES_H_
-#define STRATA_MEMBER_CONSOLE_KEY_ROUTES_H_
+#pragma once
 
 #include <vector>
 
@@ -43,5 +42,3 @@ namespace strata::console {
 std::vector<rpc::HttpRoute> KeyRoutes(server::Node* node, Loop* worker);
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_KEY_ROUTES_H_

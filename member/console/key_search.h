@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_KEY_SEARCH_H_
-#define STRATA_MEMBER_CONSOLE_KEY_SEARCH_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -35,5 +34,3 @@ StatusOr<KeySearch> SearchKeys(const engine::Store& store,
                                const KeySearchRequest& request);
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_KEY_SEARCH_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_PAGE_H_
-#define STRATA_MEMBER_CONSOLE_PAGE_H_
+#pragma once
 
 #include <vector>
 
@@ -13,5 +12,3 @@ namespace strata::console {
 std::vector<rpc::HttpRoute> PageRoutes();
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_PAGE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_PLOTS_H_
-#define STRATA_MEMBER_CONSOLE_PLOTS_H_
+#pragma once
 
 #include <chrono>
 #include <cstddef>
@@ -71,5 +70,3 @@ class PlotHistory {
 };
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_PLOTS_H_

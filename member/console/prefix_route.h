@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_PREFIX_ROUTE_H_
-#define STRATA_MEMBER_CONSOLE_PREFIX_ROUTE_H_
+#pragma once
 
 #include "rpc/http/handler.h"
 #include "server/node/node.h"
@@ -23,5 +22,3 @@ namespace strata::console {
 rpc::HttpRoute PrefixRoute(server::Node* node);
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_PREFIX_ROUTE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_RECORDER_H_
-#define STRATA_MEMBER_CONSOLE_RECORDER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -88,5 +87,3 @@ class Recorder {
 };
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_RECORDER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_REPORT_ROUTES_H_
-#define STRATA_MEMBER_CONSOLE_REPORT_ROUTES_H_
+#pragma once
 
 #include <vector>
 
@@ -34,5 +33,3 @@ std::vector<rpc::HttpRoute> PeerReportRoutes(server::Node* node,
                                              Recorder* recorder);
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_REPORT_ROUTES_H_

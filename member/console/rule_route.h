@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_RULE_ROUTE_H_
-#define STRATA_MEMBER_CONSOLE_RULE_ROUTE_H_
+#pragma once
 
 #include "base/loop.h"
 #include "rpc/http/handler.h"
@@ -22,5 +21,3 @@ namespace strata::console {
 rpc::HttpRoute RuleRoute(server::Node* node, Loop* worker);
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_RULE_ROUTE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_MEMBER_CONSOLE_TIMELINE_H_
-#define STRATA_MEMBER_CONSOLE_TIMELINE_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -81,5 +80,3 @@ class Timeline {
 };
 
 }  // namespace strata::console
-
-#endif  // STRATA_MEMBER_CONSOLE_TIMELINE_H_

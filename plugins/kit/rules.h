@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_KIT_RULES_H_
-#define STRATA_PLUGINS_KIT_RULES_H_
+#pragma once
 
 #include "base/status.h"
 #include "plugins/kit/trial.h"
@@ -33,5 +32,3 @@ Status CheckShortLived(Trial& trial);
 Status CheckStores(Trial& trial);
 
 }  // namespace strata::kit
-
-#endif  // STRATA_PLUGINS_KIT_RULES_H_

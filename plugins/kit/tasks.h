@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_KIT_TASKS_H_
-#define STRATA_PLUGINS_KIT_TASKS_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -45,5 +44,3 @@ class Tasks {
 };
 
 }  // namespace strata::kit
-
-#endif  // STRATA_PLUGINS_KIT_TASKS_H_

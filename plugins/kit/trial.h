@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_KIT_TRIAL_H_
-#define STRATA_PLUGINS_KIT_TRIAL_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -70,5 +69,3 @@ Status ExpectLastIndex(Replication& log, uint64_t expected);
 Status ExpectSame(const Texts& found, const Texts& expected, uint64_t after);
 
 }  // namespace strata::kit
-
-#endif  // STRATA_PLUGINS_KIT_TRIAL_H_

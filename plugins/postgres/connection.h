@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_CONNECTION_H_
-#define STRATA_PLUGINS_POSTGRES_CONNECTION_H_
+#pragma once
 
 #include <cstdint>
 #include <initializer_list>
@@ -87,5 +86,3 @@ class Connection {
 };
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_CONNECTION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_CONNINFO_H_
-#define STRATA_PLUGINS_POSTGRES_CONNINFO_H_
+#pragma once
 
 #include <map>
 #include <string>
@@ -34,5 +33,3 @@ bool MayMisplacePassword(std::string_view connection);
 std::vector<std::string> SplitAt(std::string_view text, char separator);
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_CONNINFO_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_DIAL_H_
-#define STRATA_PLUGINS_POSTGRES_DIAL_H_
+#pragma once
 
 #include <cstddef>
 #include <map>
@@ -63,5 +62,3 @@ class Dialer {
 };
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_DIAL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_ERRORS_H_
-#define STRATA_PLUGINS_POSTGRES_ERRORS_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -36,5 +35,3 @@ Status SilenceError(const std::string& server, Duration timeout,
 Status StoppedError();
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_ERRORS_H_

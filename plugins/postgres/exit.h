@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_EXIT_H_
-#define STRATA_PLUGINS_POSTGRES_EXIT_H_
+#pragma once
 
 #include <memory>
 
@@ -22,5 +21,3 @@ class Disconnectable {
 void DisconnectAtExit(const std::shared_ptr<Disconnectable>& plugin);
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_EXIT_H_

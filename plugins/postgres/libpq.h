@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_LIBPQ_H_
-#define STRATA_PLUGINS_POSTGRES_LIBPQ_H_
+#pragma once
 
 #include "strata/status.h"
 
@@ -11,5 +10,3 @@ namespace strata::postgres {
 Status LoadLibpq();
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_LIBPQ_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_LIBPQ_API_H_
-#define STRATA_PLUGINS_POSTGRES_LIBPQ_API_H_
+#pragma once
 
 // libpq's header, which Debian installs in a subfolder. Include nothing else
 // here: libpq_lazy.cc gives these declarations hidden visibility.
@@ -8,5 +7,3 @@
 #else
 #include <postgresql/libpq-fe.h>
 #endif
-
-#endif  // STRATA_PLUGINS_POSTGRES_LIBPQ_API_H_

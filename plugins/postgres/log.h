@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_LOG_H_
-#define STRATA_PLUGINS_POSTGRES_LOG_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -116,5 +115,3 @@ class Log {
 };
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_LOG_H_

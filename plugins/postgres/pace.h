@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_PACE_H_
-#define STRATA_PLUGINS_POSTGRES_PACE_H_
+#pragma once
 
 #include <algorithm>
 #include <chrono>
@@ -36,5 +35,3 @@ class Pace {
 };
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_PACE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_PLUGIN_H_
-#define STRATA_PLUGINS_POSTGRES_PLUGIN_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -40,5 +39,3 @@ std::shared_ptr<Plugin> NewPlugin(const std::string& connection,
                                   const PostgresOptions& options);
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_PLUGIN_H_

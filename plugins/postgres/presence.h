@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_PRESENCE_H_
-#define STRATA_PLUGINS_POSTGRES_PRESENCE_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -58,5 +57,3 @@ class Presence {
 };
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_PRESENCE_H_

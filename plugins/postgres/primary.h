@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_PRIMARY_H_
-#define STRATA_PLUGINS_POSTGRES_PRIMARY_H_
+#pragma once
 
 #include <cstdint>
 #include <mutex>
@@ -38,5 +37,3 @@ class Primary {
 };
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_PRIMARY_H_

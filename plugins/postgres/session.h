@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_SESSION_H_
-#define STRATA_PLUGINS_POSTGRES_SESSION_H_
+#pragma once
 
 #include <atomic>
 #include <string>
@@ -88,5 +87,3 @@ class Session {
 };
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_SESSION_H_

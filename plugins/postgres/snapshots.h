@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_SNAPSHOTS_H_
-#define STRATA_PLUGINS_POSTGRES_SNAPSHOTS_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -26,5 +25,3 @@ StatusOr<uint64_t> DownloadSnapshot(const Statements& sql, Session* session,
 Status TrimLog(const Statements& sql, Session* session, uint64_t index);
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_SNAPSHOTS_H_

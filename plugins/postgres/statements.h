@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_STATEMENTS_H_
-#define STRATA_PLUGINS_POSTGRES_STATEMENTS_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -90,5 +89,3 @@ struct Statements {
 std::string ForTable(std::string sql, std::string_view table);
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_STATEMENTS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_SYSTEM_H_
-#define STRATA_PLUGINS_POSTGRES_SYSTEM_H_
+#pragma once
 
 #include <atomic>
 #include <chrono>
@@ -84,5 +83,3 @@ Wakeup AwaitAny(std::span<Watched> watched, const Event& stop,
                 Deadline deadline);
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_SYSTEM_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_PLUGINS_POSTGRES_VALUES_H_
-#define STRATA_PLUGINS_POSTGRES_VALUES_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -36,5 +35,3 @@ class Rows {
 };
 
 }  // namespace strata::postgres
-
-#endif  // STRATA_PLUGINS_POSTGRES_VALUES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_GROUP_APPLIER_H_
-#define STRATA_RAFT_GROUP_APPLIER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -94,5 +93,3 @@ class Applier {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_GROUP_APPLIER_H_

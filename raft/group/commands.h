@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_GROUP_COMMANDS_H_
-#define STRATA_RAFT_GROUP_COMMANDS_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -52,5 +51,3 @@ inline uint64_t CountCommands(std::string_view payload) {
 }
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_GROUP_COMMANDS_H_

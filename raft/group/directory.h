@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_GROUP_DIRECTORY_H_
-#define STRATA_RAFT_GROUP_DIRECTORY_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -48,5 +47,3 @@ struct GroupDirectory {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_GROUP_DIRECTORY_H_

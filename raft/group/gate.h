@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_GROUP_GATE_H_
-#define STRATA_RAFT_GROUP_GATE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -104,5 +103,3 @@ class Gate final : public Handshake {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_GROUP_GATE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_GROUP_LAYOUT_H_
-#define STRATA_RAFT_GROUP_LAYOUT_H_
+#pragma once
 
 // The names in the directory of a group's member (README.md).
 namespace strata::raft::layout {
@@ -10,5 +9,3 @@ inline constexpr char kWal[] = "wal";
 inline constexpr char kSnap[] = "snap";
 
 }  // namespace strata::raft::layout
-
-#endif  // STRATA_RAFT_GROUP_LAYOUT_H_

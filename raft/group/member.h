@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_GROUP_MEMBER_H_
-#define STRATA_RAFT_GROUP_MEMBER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -196,5 +195,3 @@ class GroupMember final : private Machine {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_GROUP_MEMBER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_GROUP_MESSAGE_FILTER_H_
-#define STRATA_RAFT_GROUP_MESSAGE_FILTER_H_
+#pragma once
 
 #include <map>
 #include <string>
@@ -46,5 +45,3 @@ class MessageFilter final : public MessageGuard {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_GROUP_MESSAGE_FILTER_H_

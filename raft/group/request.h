@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_GROUP_REQUEST_H_
-#define STRATA_RAFT_GROUP_REQUEST_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -97,5 +96,3 @@ class GroupMember::Request final : public Proposal {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_GROUP_REQUEST_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_GROUP_ROSTER_H_
-#define STRATA_RAFT_GROUP_ROSTER_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -80,5 +79,3 @@ class Roster {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_GROUP_ROSTER_H_

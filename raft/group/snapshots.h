@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_GROUP_SNAPSHOTS_H_
-#define STRATA_RAFT_GROUP_SNAPSHOTS_H_
+#pragma once
 
 #include <algorithm>
 #include <atomic>
@@ -110,5 +109,3 @@ class GroupSnapshots {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_GROUP_SNAPSHOTS_H_

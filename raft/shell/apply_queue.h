@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_APPLY_QUEUE_H_
-#define STRATA_RAFT_SHELL_APPLY_QUEUE_H_
+#pragma once
 
 #include <deque>
 #include <functional>
@@ -90,5 +89,3 @@ class ApplyQueue {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_APPLY_QUEUE_H_

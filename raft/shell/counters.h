@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_COUNTERS_H_
-#define STRATA_RAFT_SHELL_COUNTERS_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -28,5 +27,3 @@ struct ShellCounters {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_COUNTERS_H_

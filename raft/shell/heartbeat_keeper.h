@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_HEARTBEAT_KEEPER_H_
-#define STRATA_RAFT_SHELL_HEARTBEAT_KEEPER_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -77,5 +76,3 @@ class HeartbeatKeeper {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_HEARTBEAT_KEEPER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_INBOX_H_
-#define STRATA_RAFT_SHELL_INBOX_H_
+#pragma once
 
 #include <atomic>
 #include <cstddef>
@@ -158,5 +157,3 @@ class InboxReceiver final : public Receiver {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_INBOX_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_INCOMING_SNAPSHOT_H_
-#define STRATA_RAFT_SHELL_INCOMING_SNAPSHOT_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -62,5 +61,3 @@ Status RemoveStaleSnapshots(Env* env, const std::string& snap_directory,
                             LogIndex applied);
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_INCOMING_SNAPSHOT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_LEADER_SNAPSHOTS_H_
-#define STRATA_RAFT_SHELL_LEADER_SNAPSHOTS_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -88,5 +87,3 @@ class LeaderSnapshots {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_LEADER_SNAPSHOTS_H_

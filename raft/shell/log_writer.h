@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_LOG_WRITER_H_
-#define STRATA_RAFT_SHELL_LOG_WRITER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -127,5 +126,3 @@ class LogWriter {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_LOG_WRITER_H_

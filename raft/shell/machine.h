@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_MACHINE_H_
-#define STRATA_RAFT_SHELL_MACHINE_H_
+#pragma once
 
 #include <functional>
 #include <optional>
@@ -66,5 +65,3 @@ class Machine {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_MACHINE_H_

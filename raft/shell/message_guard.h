@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_MESSAGE_GUARD_H_
-#define STRATA_RAFT_SHELL_MESSAGE_GUARD_H_
+#pragma once
 
 #include <string>
 
@@ -27,5 +26,3 @@ class MessageGuard {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_MESSAGE_GUARD_H_

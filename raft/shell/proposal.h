@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_PROPOSAL_H_
-#define STRATA_RAFT_SHELL_PROPOSAL_H_
+#pragma once
 
 #include <algorithm>
 #include <cstdint>
@@ -77,5 +76,3 @@ struct CommittedEntry {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_PROPOSAL_H_

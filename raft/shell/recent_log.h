@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_RECENT_LOG_H_
-#define STRATA_RAFT_SHELL_RECENT_LOG_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -68,5 +67,3 @@ class RecentLog final : public LogStorage {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_RECENT_LOG_H_

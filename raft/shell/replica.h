@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_REPLICA_H_
-#define STRATA_RAFT_SHELL_REPLICA_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -182,5 +181,3 @@ class Replica {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_REPLICA_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_REPLICA_OPTIONS_H_
-#define STRATA_RAFT_SHELL_REPLICA_OPTIONS_H_
+#pragma once
 
 #include <algorithm>
 #include <chrono>
@@ -93,5 +92,3 @@ struct ReplicaDeps {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_REPLICA_OPTIONS_H_

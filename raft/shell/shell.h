@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_SHELL_H_
-#define STRATA_RAFT_SHELL_SHELL_H_
+#pragma once
 
 #include <atomic>
 #include <cstddef>
@@ -168,5 +167,3 @@ class Shell {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_SHELL_H_

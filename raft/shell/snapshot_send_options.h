@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_SNAPSHOT_SEND_OPTIONS_H_
-#define STRATA_RAFT_SHELL_SNAPSHOT_SEND_OPTIONS_H_
+#pragma once
 
 #include <cstdint>
 
@@ -14,5 +13,3 @@ struct SnapshotSendOptions {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_SNAPSHOT_SEND_OPTIONS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_SPACE_POLICY_H_
-#define STRATA_RAFT_SHELL_SPACE_POLICY_H_
+#pragma once
 
 #include "base/status.h"
 #include "base/types.h"
@@ -46,5 +45,3 @@ class SpacePolicy {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_SPACE_POLICY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_TRANSPORT_H_
-#define STRATA_RAFT_SHELL_TRANSPORT_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -147,5 +146,3 @@ class Transport {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_TRANSPORT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_WAITING_PROPOSALS_H_
-#define STRATA_RAFT_SHELL_WAITING_PROPOSALS_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -118,5 +117,3 @@ class WaitingProposals {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_WAITING_PROPOSALS_H_

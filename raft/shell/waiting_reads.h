@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_WAITING_READS_H_
-#define STRATA_RAFT_SHELL_WAITING_READS_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -63,5 +62,3 @@ class WaitingReads {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_WAITING_READS_H_

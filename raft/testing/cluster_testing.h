@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_TESTING_CLUSTER_TESTING_H_
-#define STRATA_RAFT_TESTING_CLUSTER_TESTING_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -139,5 +138,3 @@ class Cluster {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_TESTING_CLUSTER_TESTING_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_TESTING_INVARIANTS_H_
-#define STRATA_RAFT_TESTING_INVARIANTS_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -100,5 +99,3 @@ class Invariants {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_TESTING_INVARIANTS_H_

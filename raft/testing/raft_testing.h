@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_TESTING_RAFT_TESTING_H_
-#define STRATA_RAFT_TESTING_RAFT_TESTING_H_
+#pragma once
 
 #include <map>
 #include <string>
@@ -59,5 +58,3 @@ std::string Describe(const Entry& entry);
 std::string Describe(const Message& message);
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_TESTING_RAFT_TESTING_H_

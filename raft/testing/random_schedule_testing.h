@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_TESTING_RANDOM_SCHEDULE_TESTING_H_
-#define STRATA_RAFT_TESTING_RANDOM_SCHEDULE_TESTING_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -68,5 +67,3 @@ class RandomSchedule {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_TESTING_RANDOM_SCHEDULE_TESTING_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_TESTING_TRIO_TESTING_H_
-#define STRATA_RAFT_TESTING_TRIO_TESTING_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -82,5 +81,3 @@ class Trio {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_TESTING_TRIO_TESTING_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RECIPES_TESTING_EXCLUSION_H_
-#define STRATA_RECIPES_TESTING_EXCLUSION_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -42,5 +41,3 @@ class Exclusion {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_RECIPES_TESTING_EXCLUSION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RECIPES_TESTING_MAKE_DB_H_
-#define STRATA_RECIPES_TESTING_MAKE_DB_H_
+#pragma once
 
 #include <memory>
 
@@ -12,5 +11,3 @@ namespace strata {
 std::unique_ptr<Db> MakeDb();
 
 }  // namespace strata
-
-#endif  // STRATA_RECIPES_TESTING_MAKE_DB_H_

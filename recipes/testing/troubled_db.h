@@ -1,5 +1,4 @@
-#ifndef STRATA_RECIPES_TESTING_TROUBLED_DB_H_
-#define STRATA_RECIPES_TESTING_TROUBLED_DB_H_
+#pragma once
 
 #include <atomic>
 #include <memory>
@@ -117,5 +116,3 @@ class TroubledDb : public Db, public AtOnce {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_RECIPES_TESTING_TROUBLED_DB_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_ADMISSION_H_
-#define STRATA_RPC_API_ADMISSION_H_
+#pragma once
 
 #include <functional>
 #include <optional>
@@ -38,5 +37,3 @@ using RefusalObserver = std::function<void(
     std::string_view path, const server::Credentials&, const Status& why)>;
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_ADMISSION_H_

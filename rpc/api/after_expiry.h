@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_AFTER_EXPIRY_H_
-#define STRATA_RPC_API_AFTER_EXPIRY_H_
+#pragma once
 
 #include <utility>
 
@@ -30,5 +29,3 @@ auto AfterExpiry(server::Node* node, const Request* request, bool serializable,
 }
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_AFTER_EXPIRY_H_

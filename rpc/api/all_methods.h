@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_ALL_METHODS_H_
-#define STRATA_RPC_API_ALL_METHODS_H_
+#pragma once
 
 #include <functional>
 #include <vector>
@@ -16,5 +15,3 @@ std::vector<StreamMethod> RefuseAllMethods(
     const std::function<Status()>& refusal);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_ALL_METHODS_H_

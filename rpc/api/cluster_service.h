@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_CLUSTER_SERVICE_H_
-#define STRATA_RPC_API_CLUSTER_SERVICE_H_
+#pragma once
 
 #include <vector>
 
@@ -31,5 +30,3 @@ class ClusterService {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_CLUSTER_SERVICE_H_

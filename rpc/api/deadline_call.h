@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_DEADLINE_CALL_H_
-#define STRATA_RPC_API_DEADLINE_CALL_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -67,5 +66,3 @@ void Fields(auto& io, rpc::DeadlineResponse& m) {
 }
 
 }  // namespace strata::wire
-
-#endif  // STRATA_RPC_API_DEADLINE_CALL_H_

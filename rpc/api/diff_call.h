@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_DIFF_CALL_H_
-#define STRATA_RPC_API_DIFF_CALL_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -70,5 +69,3 @@ void Fields(auto& io, rpc::DiffReply& m) {
 }
 
 }  // namespace strata::wire
-
-#endif  // STRATA_RPC_API_DIFF_CALL_H_

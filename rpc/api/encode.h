@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_ENCODE_H_
-#define STRATA_RPC_API_ENCODE_H_
+#pragma once
 
 #include <string>
 
@@ -39,5 +38,3 @@ void AppendHeader(const ResponseHeader& header, std::string* message);
 std::string EncodeHeaderResponse(const ResponseHeader& header);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_ENCODE_H_

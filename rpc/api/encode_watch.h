@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_ENCODE_WATCH_H_
-#define STRATA_RPC_API_ENCODE_WATCH_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -91,5 +90,3 @@ class WatchBatch {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_ENCODE_WATCH_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_ERASE_CALL_H_
-#define STRATA_RPC_API_ERASE_CALL_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -58,5 +57,3 @@ void Fields(auto& io, rpc::EraseCall& m) {
 }
 
 }  // namespace strata::wire
-
-#endif  // STRATA_RPC_API_ERASE_CALL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_ETCD_FIELDS_H_
-#define STRATA_RPC_API_ETCD_FIELDS_H_
+#pragma once
 
 #include <string_view>
 #include <vector>
@@ -34,5 +33,3 @@ void Fields(auto& io, EtcdRangeResponse& /*m*/) {
 }
 
 }  // namespace strata::wire
-
-#endif  // STRATA_RPC_API_ETCD_FIELDS_H_

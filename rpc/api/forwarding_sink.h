@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_FORWARDING_SINK_H_
-#define STRATA_RPC_API_FORWARDING_SINK_H_
+#pragma once
 
 #include <memory>
 #include <utility>
@@ -36,5 +35,3 @@ class ForwardingSink : public StreamSink {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_FORWARDING_SINK_H_

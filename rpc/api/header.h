@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_HEADER_H_
-#define STRATA_RPC_API_HEADER_H_
+#pragma once
 
 #include "proto/rpc.pb.h"
 #include "rpc/api/encode.h"
@@ -13,5 +12,3 @@ void FillHeader(const ResponseHeader& header,
                 etcdserverpb::ResponseHeader* out);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_HEADER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_HEALTH_SERVICE_H_
-#define STRATA_RPC_API_HEALTH_SERVICE_H_
+#pragma once
 
 #include "proto/health.pb.h"
 #include "rpc/api/stream.h"
@@ -32,5 +31,3 @@ class HealthService {
 StreamMethod HealthWatchMethod();
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_HEALTH_SERVICE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_HISTORY_CALL_H_
-#define STRATA_RPC_API_HISTORY_CALL_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -146,5 +145,3 @@ void Fields(auto& io, engine::TimeBounds& m) {
 }
 
 }  // namespace strata::wire
-
-#endif  // STRATA_RPC_API_HISTORY_CALL_H_

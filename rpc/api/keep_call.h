@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_KEEP_CALL_H_
-#define STRATA_RPC_API_KEEP_CALL_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -148,5 +147,3 @@ void Fields(auto& io, rpc::GapList& m) {
 }
 
 }  // namespace strata::wire
-
-#endif  // STRATA_RPC_API_KEEP_CALL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_KEEP_METHODS_H_
-#define STRATA_RPC_API_KEEP_METHODS_H_
+#pragma once
 
 #include <vector>
 
@@ -12,5 +11,3 @@ namespace strata::rpc {
 void AddKeepMethods(server::Node* node, std::vector<UnaryMethod>* methods);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_KEEP_METHODS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_KV_DIFF_H_
-#define STRATA_RPC_API_KV_DIFF_H_
+#pragma once
 
 #include <string_view>
 
@@ -16,5 +15,3 @@ void AnswerDiff(server::Node* node, server::ReadPool* pool,
                 std::string_view request, const Reply& reply);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_KV_DIFF_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_KV_HISTORY_H_
-#define STRATA_RPC_API_KV_HISTORY_H_
+#pragma once
 
 #include <string_view>
 #include <vector>
@@ -31,5 +30,3 @@ void AnswerDeadlines(server::Node* node, server::ReadPool* pool,
                      const Reply& reply);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_KV_HISTORY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_KV_SERVICE_H_
-#define STRATA_RPC_API_KV_SERVICE_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -65,5 +64,3 @@ class KvService {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_KV_SERVICE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_KV_WRITE_H_
-#define STRATA_RPC_API_KV_WRITE_H_
+#pragma once
 
 #include <memory>
 
@@ -23,5 +22,3 @@ void WriteWithReads(server::Node* node, std::shared_ptr<server::ReadPool> pool,
                     etcdserverpb::InternalRaftRequest* request, Reply reply);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_KV_WRITE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_LEASE_SERVICE_H_
-#define STRATA_RPC_API_LEASE_SERVICE_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -43,5 +42,3 @@ StatusOr<std::vector<LeaseId>> ListLeases(
 StreamMethod LeaseKeepAliveMethod(server::Node* node);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_LEASE_SERVICE_H_

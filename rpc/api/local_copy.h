@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_LOCAL_COPY_H_
-#define STRATA_RPC_API_LOCAL_COPY_H_
+#pragma once
 
 #include "base/status.h"
 #include "server/node/node.h"
@@ -15,5 +14,3 @@ inline Status CheckLocalCopy(const server::Node& node) {
 }
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_LOCAL_COPY_H_

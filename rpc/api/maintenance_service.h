@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_MAINTENANCE_SERVICE_H_
-#define STRATA_RPC_API_MAINTENANCE_SERVICE_H_
+#pragma once
 
 #include "base/logger.h"
 #include "base/loop.h"
@@ -34,5 +33,3 @@ class MaintenanceService {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_MAINTENANCE_SERVICE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_MESSAGE_TABLE_H_
-#define STRATA_RPC_API_MESSAGE_TABLE_H_
+#pragma once
 
 #include <google/protobuf/descriptor.h>
 
@@ -32,5 +31,3 @@ wire::Flags FlagsOfEtcdString(std::string_view field);
 bool IsAudited(const MethodInfo& method, wire::Flags field);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_MESSAGE_TABLE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_METHOD_TABLE_H_
-#define STRATA_RPC_API_METHOD_TABLE_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -130,5 +129,3 @@ std::span<const MethodInfo> AllMethods();
 const MethodInfo& DescribeMethod(std::string_view path);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_METHOD_TABLE_H_

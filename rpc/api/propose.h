@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_PROPOSE_H_
-#define STRATA_RPC_API_PROPOSE_H_
+#pragma once
 
 #include <functional>
 #include <utility>
@@ -46,5 +45,3 @@ void Propose(server::Node* node, const server::Credentials& credentials,
 }
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_PROPOSE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_RANGE_STREAM_H_
-#define STRATA_RPC_API_RANGE_STREAM_H_
+#pragma once
 
 #include <memory>
 
@@ -28,5 +27,3 @@ StreamMethod RangeStreamMethod(server::Node* node,
                                Loop* timer);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_RANGE_STREAM_H_

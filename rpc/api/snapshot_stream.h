@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_SNAPSHOT_STREAM_H_
-#define STRATA_RPC_API_SNAPSHOT_STREAM_H_
+#pragma once
 
 #include "base/logger.h"
 #include "base/loop.h"
@@ -21,5 +20,3 @@ StreamMethod SnapshotMethod(server::Node* node, Loop* copier,
                             Logger* logger = Logger::Null());
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_SNAPSHOT_STREAM_H_

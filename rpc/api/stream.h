@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_STREAM_H_
-#define STRATA_RPC_API_STREAM_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -183,5 +182,3 @@ struct StreamMethod {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_STREAM_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_UNARY_H_
-#define STRATA_RPC_API_UNARY_H_
+#pragma once
 
 #include <google/protobuf/arena.h>
 #include <google/protobuf/message.h>
@@ -84,5 +83,3 @@ UnaryMethod MakeUnary(const std::string& path, Service* service,
 Status UnknownMethodError(std::string_view path);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_UNARY_H_

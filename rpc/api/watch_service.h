@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_API_WATCH_SERVICE_H_
-#define STRATA_RPC_API_WATCH_SERVICE_H_
+#pragma once
 
 #include <cstdint>
 #include <vector>
@@ -37,5 +36,3 @@ class WatchService {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_API_WATCH_SERVICE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_AUTH_AUTH_SERVICE_H_
-#define STRATA_RPC_AUTH_AUTH_SERVICE_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -52,5 +51,3 @@ class AuthService {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_AUTH_AUTH_SERVICE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_AUTH_AWAIT_TOKEN_H_
-#define STRATA_RPC_AUTH_AWAIT_TOKEN_H_
+#pragma once
 
 #include <functional>
 
@@ -22,5 +21,3 @@ void AwaitToken(server::Node* node, const server::Credentials& credentials,
                 std::function<void(const Status&)> done);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_AUTH_AWAIT_TOKEN_H_

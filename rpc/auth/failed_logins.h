@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_AUTH_FAILED_LOGINS_H_
-#define STRATA_RPC_AUTH_FAILED_LOGINS_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -41,5 +40,3 @@ class FailedLogins {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_AUTH_FAILED_LOGINS_H_

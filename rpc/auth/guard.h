@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_AUTH_GUARD_H_
-#define STRATA_RPC_AUTH_GUARD_H_
+#pragma once
 
 #include <vector>
 
@@ -18,5 +17,3 @@ void Guard(server::Node* node, std::vector<UnaryMethod>* methods);
 void Guard(server::Node* node, std::vector<StreamMethod>* methods);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_AUTH_GUARD_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_AUTH_LOGIN_H_
-#define STRATA_RPC_AUTH_LOGIN_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -42,5 +41,3 @@ class Login : public std::enable_shared_from_this<Login> {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_AUTH_LOGIN_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_CALLERS_AUDIT_LOG_H_
-#define STRATA_RPC_CALLERS_AUDIT_LOG_H_
+#pragma once
 
 #include <atomic>
 #include <cstddef>
@@ -91,5 +90,3 @@ class AuditLog {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_CALLERS_AUDIT_LOG_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_CALLERS_AUDIT_RECORD_H_
-#define STRATA_RPC_CALLERS_AUDIT_RECORD_H_
+#pragma once
 
 #include <google/protobuf/message.h>
 
@@ -82,5 +81,3 @@ class AuditRecord {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_CALLERS_AUDIT_RECORD_H_

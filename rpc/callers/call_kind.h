@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_CALLERS_CALL_KIND_H_
-#define STRATA_RPC_CALLERS_CALL_KIND_H_
+#pragma once
 
 #include <google/protobuf/descriptor.h>
 
@@ -28,5 +27,3 @@ struct CallKind {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_CALLERS_CALL_KIND_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_CALLERS_CALLER_METRICS_H_
-#define STRATA_RPC_CALLERS_CALLER_METRICS_H_
+#pragma once
 
 #include <array>
 #include <cstddef>
@@ -48,5 +47,3 @@ class CallerMetrics {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_CALLERS_CALLER_METRICS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_CALLERS_GATE_H_
-#define STRATA_RPC_CALLERS_GATE_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -57,5 +56,3 @@ class CallerGate {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_CALLERS_GATE_H_

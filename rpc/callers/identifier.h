@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_CALLERS_IDENTIFIER_H_
-#define STRATA_RPC_CALLERS_IDENTIFIER_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -56,5 +55,3 @@ class CallerIdentifier {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_CALLERS_IDENTIFIER_H_

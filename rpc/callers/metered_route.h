@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_CALLERS_METERED_ROUTE_H_
-#define STRATA_RPC_CALLERS_METERED_ROUTE_H_
+#pragma once
 
 #include <memory>
 
@@ -16,5 +15,3 @@ std::shared_ptr<HttpHandler> OpenMeteredRoute(
     std::shared_ptr<HttpSink> sink);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_CALLERS_METERED_ROUTE_H_

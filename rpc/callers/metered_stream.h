@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_CALLERS_METERED_STREAM_H_
-#define STRATA_RPC_CALLERS_METERED_STREAM_H_
+#pragma once
 
 #include <memory>
 
@@ -18,5 +17,3 @@ std::shared_ptr<StreamHandler> OpenMeteredStream(
     std::shared_ptr<StreamSink> sink);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_CALLERS_METERED_STREAM_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_CALLERS_RATE_QUEUE_H_
-#define STRATA_RPC_CALLERS_RATE_QUEUE_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -79,5 +78,3 @@ class RateQueue {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_CALLERS_RATE_QUEUE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GATEWAY_ASYNC_SEMAPHORE_H_
-#define STRATA_RPC_GATEWAY_ASYNC_SEMAPHORE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -35,5 +34,3 @@ class AsyncSemaphore {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GATEWAY_ASYNC_SEMAPHORE_H_

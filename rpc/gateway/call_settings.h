@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GATEWAY_CALL_SETTINGS_H_
-#define STRATA_RPC_GATEWAY_CALL_SETTINGS_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -44,5 +43,3 @@ struct CallSettings {
 StatusOr<CallSettings> ReadCallSettings(const HttpRequest& request);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GATEWAY_CALL_SETTINGS_H_

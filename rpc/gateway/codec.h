@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GATEWAY_CODEC_H_
-#define STRATA_RPC_GATEWAY_CODEC_H_
+#pragma once
 
 #include <google/protobuf/message.h>
 
@@ -42,5 +41,3 @@ class Codec {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GATEWAY_CODEC_H_

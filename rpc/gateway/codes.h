@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GATEWAY_CODES_H_
-#define STRATA_RPC_GATEWAY_CODES_H_
+#pragma once
 
 #include "base/status.h"
 #include "rpc/http/handler.h"
@@ -22,5 +21,3 @@ HttpResponse NoSuchPath(Level level);
 HttpResponse NoSuchMethod(Level level);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GATEWAY_CODES_H_

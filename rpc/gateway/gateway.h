@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GATEWAY_GATEWAY_H_
-#define STRATA_RPC_GATEWAY_GATEWAY_H_
+#pragma once
 
 #include <cstdint>
 #include <vector>
@@ -48,5 +47,3 @@ std::vector<HttpRoute> GatewayRoutes(const GatewayOptions& options,
                                      const std::vector<StreamMethod>& streams);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GATEWAY_GATEWAY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GATEWAY_JSON_MESSAGE_H_
-#define STRATA_RPC_GATEWAY_JSON_MESSAGE_H_
+#pragma once
 
 #include <google/protobuf/message.h>
 
@@ -37,5 +36,3 @@ StatusOr<std::string> WriteJson(const google::protobuf::Descriptor& type,
 std::string QuoteJson(std::string_view text);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GATEWAY_JSON_MESSAGE_H_

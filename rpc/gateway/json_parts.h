@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GATEWAY_JSON_PARTS_H_
-#define STRATA_RPC_GATEWAY_JSON_PARTS_H_
+#pragma once
 
 #include <cstddef>
 #include <deque>
@@ -35,5 +34,3 @@ class JsonParts {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GATEWAY_JSON_PARTS_H_

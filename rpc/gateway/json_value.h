@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GATEWAY_JSON_VALUE_H_
-#define STRATA_RPC_GATEWAY_JSON_VALUE_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -69,5 +68,3 @@ class JsonSplitter {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GATEWAY_JSON_VALUE_H_

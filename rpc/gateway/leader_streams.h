@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GATEWAY_LEADER_STREAMS_H_
-#define STRATA_RPC_GATEWAY_LEADER_STREAMS_H_
+#pragma once
 
 #include <memory>
 #include <vector>
@@ -36,5 +35,3 @@ class LeaderStreams {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GATEWAY_LEADER_STREAMS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GATEWAY_STREAM_EXCHANGE_H_
-#define STRATA_RPC_GATEWAY_STREAM_EXCHANGE_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -37,5 +36,3 @@ std::shared_ptr<HttpHandler> NewStreamExchange(
     std::shared_ptr<HttpSink> sink);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GATEWAY_STREAM_EXCHANGE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_CALL_H_
-#define STRATA_RPC_GRPC_CALL_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -106,5 +105,3 @@ struct CallEvent {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_CALL_H_

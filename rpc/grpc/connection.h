@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_CONNECTION_H_
-#define STRATA_RPC_GRPC_CONNECTION_H_
+#pragma once
 
 #include <nghttp2/nghttp2.h>
 
@@ -231,5 +230,3 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_CONNECTION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_CONNECTION_HOLD_H_
-#define STRATA_RPC_GRPC_CONNECTION_HOLD_H_
+#pragma once
 
 #include <utility>
 #include <vector>
@@ -33,5 +32,3 @@ class SCOPED_CAPABILITY GrpcConnection::Hold {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_CONNECTION_HOLD_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_GRPC_OPTIONS_H_
-#define STRATA_RPC_GRPC_GRPC_OPTIONS_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -47,5 +46,3 @@ struct GrpcServerOptions {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_GRPC_OPTIONS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_GRPC_SERVER_H_
-#define STRATA_RPC_GRPC_GRPC_SERVER_H_
+#pragma once
 
 #include <memory>
 #include <vector>
@@ -39,5 +38,3 @@ class GrpcServer : public Http2Server {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_GRPC_SERVER_H_

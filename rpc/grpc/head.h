@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_HEAD_H_
-#define STRATA_RPC_GRPC_HEAD_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -85,5 +84,3 @@ std::optional<Duration> ParseAnyTimeout(std::string_view text);
 std::string PercentEncoded(std::string_view message);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_HEAD_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_HTTP_CALL_H_
-#define STRATA_RPC_GRPC_HTTP_CALL_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -75,5 +74,3 @@ class HttpCall : public GrpcCall, public HttpSink {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_HTTP_CALL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_MESSAGE_READER_H_
-#define STRATA_RPC_GRPC_MESSAGE_READER_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -57,5 +56,3 @@ class MessageReader {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_MESSAGE_READER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_OUT_QUEUE_H_
-#define STRATA_RPC_GRPC_OUT_QUEUE_H_
+#pragma once
 
 #include <cstddef>
 #include <list>
@@ -72,5 +71,3 @@ class OutQueue {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_OUT_QUEUE_H_

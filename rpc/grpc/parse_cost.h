@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_PARSE_COST_H_
-#define STRATA_RPC_GRPC_PARSE_COST_H_
+#pragma once
 
 #include <cstdint>
 #include <string_view>
@@ -15,5 +14,3 @@ namespace strata::rpc {
 uint64_t ParseCost(const GrpcMethod* method, std::string_view message);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_PARSE_COST_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_PING_GUARD_H_
-#define STRATA_RPC_GRPC_PING_GUARD_H_
+#pragma once
 
 #include <chrono>
 
@@ -42,5 +41,3 @@ class PingGuard {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_PING_GUARD_H_

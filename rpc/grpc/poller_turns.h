@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_POLLER_TURNS_H_
-#define STRATA_RPC_GRPC_POLLER_TURNS_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -90,5 +89,3 @@ class PollerTurns {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_POLLER_TURNS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_RATE_GUARD_H_
-#define STRATA_RPC_GRPC_RATE_GUARD_H_
+#pragma once
 
 #include <algorithm>
 #include <chrono>
@@ -35,5 +34,3 @@ class RateGuard {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_RATE_GUARD_H_

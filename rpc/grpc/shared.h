@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_SHARED_H_
-#define STRATA_RPC_GRPC_SHARED_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -68,5 +67,3 @@ struct GrpcShared {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_SHARED_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_STREAM_CALL_H_
-#define STRATA_RPC_GRPC_STREAM_CALL_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -53,5 +52,3 @@ class GrpcStreamCall : public GrpcCall, public StreamSink {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_STREAM_CALL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_UNARY_CALL_H_
-#define STRATA_RPC_GRPC_UNARY_CALL_H_
+#pragma once
 
 #include <google/protobuf/arena.h>
 
@@ -49,5 +48,3 @@ class GrpcUnaryCall : public GrpcCall {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_UNARY_CALL_H_

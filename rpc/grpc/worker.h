@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_GRPC_WORKER_H_
-#define STRATA_RPC_GRPC_WORKER_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -178,5 +177,3 @@ class GrpcWorker final : public server::CallOrigin {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_GRPC_WORKER_H_

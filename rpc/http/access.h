@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_HTTP_ACCESS_H_
-#define STRATA_RPC_HTTP_ACCESS_H_
+#pragma once
 
 #include <set>
 #include <string>
@@ -35,5 +34,3 @@ std::vector<HttpRoute> WithAccess(HttpAccess access,
 std::vector<HttpRoute> WithoutPages(std::vector<HttpRoute> routes);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_HTTP_ACCESS_H_

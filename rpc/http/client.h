@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_HTTP_CLIENT_H_
-#define STRATA_RPC_HTTP_CLIENT_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -102,5 +101,3 @@ void FetchFromAny(HttpClient* client, std::vector<std::string> urls,
 StatusOr<HttpResponse> FetchAndWait(HttpClient* client, FetchRequest request);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_HTTP_CLIENT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_HTTP_CONNECTION_H_
-#define STRATA_RPC_HTTP_CONNECTION_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -144,5 +143,3 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_HTTP_CONNECTION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_HTTP_CONNECTION_POOL_H_
-#define STRATA_RPC_HTTP_CONNECTION_POOL_H_
+#pragma once
 
 #include <deque>
 #include <functional>
@@ -58,5 +57,3 @@ class ConnectionPool {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_HTTP_CONNECTION_POOL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_HTTP_EMBEDDED_H_
-#define STRATA_RPC_HTTP_EMBEDDED_H_
+#pragma once
 
 #include <span>
 #include <string_view>
@@ -14,5 +13,3 @@ struct EmbeddedFile {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_HTTP_EMBEDDED_H_

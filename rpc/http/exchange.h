@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_HTTP_EXCHANGE_H_
-#define STRATA_RPC_HTTP_EXCHANGE_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -91,5 +90,3 @@ class HttpExchange : public HttpSink {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_HTTP_EXCHANGE_H_

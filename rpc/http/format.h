@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_HTTP_FORMAT_H_
-#define STRATA_RPC_HTTP_FORMAT_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -34,5 +33,3 @@ inline constexpr std::string_view kLastChunk = "0\r\n\r\n";
 std::string_view ReasonOf(int status);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_HTTP_FORMAT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_HTTP_GZIP_H_
-#define STRATA_RPC_HTTP_GZIP_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -23,5 +22,3 @@ StatusOr<std::string> GzipDecompress(std::string_view bytes,
 uint32_t GzipClaimedSize(std::string_view bytes);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_HTTP_GZIP_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_HTTP_HANDLER_H_
-#define STRATA_RPC_HTTP_HANDLER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -127,5 +126,3 @@ const HttpRoute* FindRoute(const std::vector<HttpRoute>& routes,
                            std::string_view path);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_HTTP_HANDLER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_HTTP_REQUEST_PARSER_H_
-#define STRATA_RPC_HTTP_REQUEST_PARSER_H_
+#pragma once
 
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/version.hpp>
@@ -81,5 +80,3 @@ class RequestParser : private boost::beast::http::basic_parser<true> {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_HTTP_REQUEST_PARSER_H_

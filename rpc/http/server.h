@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_HTTP_SERVER_H_
-#define STRATA_RPC_HTTP_SERVER_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -91,5 +90,3 @@ class HttpServer {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_HTTP_SERVER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_HTTP_TEXT_H_
-#define STRATA_RPC_HTTP_TEXT_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -55,5 +54,3 @@ HttpRoute GetRoute(
     std::function<void(const HttpRequest&, const HttpReply&)> serve);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_HTTP_TEXT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_LOCKS_CLAIM_H_
-#define STRATA_RPC_LOCKS_CLAIM_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -102,5 +101,3 @@ class Claim : public std::enable_shared_from_this<Claim> {
 Reply AsOwnClient(Reply reply);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_LOCKS_CLAIM_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_LOCKS_ELECTION_SERVICE_H_
-#define STRATA_RPC_LOCKS_ELECTION_SERVICE_H_
+#pragma once
 
 #include <vector>
 
@@ -35,5 +34,3 @@ class ElectionService {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_LOCKS_ELECTION_SERVICE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_LOCKS_EVENT_READER_H_
-#define STRATA_RPC_LOCKS_EVENT_READER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -39,5 +38,3 @@ class EventReader {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_LOCKS_EVENT_READER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_LOCKS_LOCK_SERVICE_H_
-#define STRATA_RPC_LOCKS_LOCK_SERVICE_H_
+#pragma once
 
 #include <memory>
 #include <vector>
@@ -28,5 +27,3 @@ class LockService {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_LOCKS_LOCK_SERVICE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_LOCKS_LONG_CALL_H_
-#define STRATA_RPC_LOCKS_LONG_CALL_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -64,5 +63,3 @@ StreamMethod MakeLongCall(std::string path, LongCall<Request> call) {
 }
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_LOCKS_LONG_CALL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MEMBERS_JOIN_H_
-#define STRATA_RPC_MEMBERS_JOIN_H_
+#pragma once
 
 #include <functional>
 #include <optional>
@@ -57,5 +56,3 @@ void Probe(HttpClient* client, std::vector<std::string> urls,
            std::function<void(const Status&)> done);
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_MEMBERS_JOIN_H_

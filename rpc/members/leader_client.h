@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MEMBERS_LEADER_CLIENT_H_
-#define STRATA_RPC_MEMBERS_LEADER_CLIENT_H_
+#pragma once
 
 #include <memory>
 
@@ -27,5 +26,3 @@ Status CheckInitialHashes(server::Node* node, HttpClient* client,
 std::unique_ptr<server::LeaderClient> NewLeaderClient(PeerTransport* transport);
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_MEMBERS_LEADER_CLIENT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MEMBERS_MEMBER_ROUTES_H_
-#define STRATA_RPC_MEMBERS_MEMBER_ROUTES_H_
+#pragma once
 
 #include <string_view>
 #include <vector>
@@ -27,5 +26,3 @@ inline constexpr std::string_view kCheckPromotionPath =
 std::vector<HttpRoute> MemberRoutes(server::Node* node, Loop* worker);
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_MEMBERS_MEMBER_ROUTES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MEMBERS_MEMBERS_JSON_H_
-#define STRATA_RPC_MEMBERS_MEMBERS_JSON_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -40,5 +39,3 @@ std::string EncodeVersionsJson(const Versions& versions);
 StatusOr<Versions> DecodeVersionsJson(std::string_view json);
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_MEMBERS_MEMBERS_JSON_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MEMBERS_NAMES_H_
-#define STRATA_RPC_MEMBERS_NAMES_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -41,5 +40,3 @@ class Names {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_MEMBERS_NAMES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MEMBERS_REJOIN_ROUTES_H_
-#define STRATA_RPC_MEMBERS_REJOIN_ROUTES_H_
+#pragma once
 
 #include <memory>
 #include <string_view>
@@ -29,5 +28,3 @@ std::vector<HttpRoute> WaitingRoutes(server::rejoin::Rejoin* rejoin);
 std::unique_ptr<server::rejoin::Network> NewRejoinNetwork(HttpClient* client);
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_MEMBERS_REJOIN_ROUTES_H_

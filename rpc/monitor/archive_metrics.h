@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MONITOR_ARCHIVE_METRICS_H_
-#define STRATA_RPC_MONITOR_ARCHIVE_METRICS_H_
+#pragma once
 
 #include <string>
 
@@ -12,5 +11,3 @@ namespace strata::rpc {
 std::string ArchiveMetricsText(const server::ArchiveStats& stats);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_MONITOR_ARCHIVE_METRICS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MONITOR_CALL_STATS_H_
-#define STRATA_RPC_MONITOR_CALL_STATS_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -93,5 +92,3 @@ class CallObserver {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_MONITOR_CALL_STATS_H_

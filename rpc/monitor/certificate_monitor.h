@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MONITOR_CERTIFICATE_MONITOR_H_
-#define STRATA_RPC_MONITOR_CERTIFICATE_MONITOR_H_
+#pragma once
 
 #include <memory>
 #include <set>
@@ -36,5 +35,3 @@ class CertificateMonitor {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_MONITOR_CERTIFICATE_MONITOR_H_

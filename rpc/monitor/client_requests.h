@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MONITOR_CLIENT_REQUESTS_H_
-#define STRATA_RPC_MONITOR_CLIENT_REQUESTS_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -51,5 +50,3 @@ class ClientRequests {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_MONITOR_CLIENT_REQUESTS_H_

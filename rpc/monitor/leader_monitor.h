@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MONITOR_LEADER_MONITOR_H_
-#define STRATA_RPC_MONITOR_LEADER_MONITOR_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -28,5 +27,3 @@ class LeaderMonitor {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_MONITOR_LEADER_MONITOR_H_

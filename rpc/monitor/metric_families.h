@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MONITOR_METRIC_FAMILIES_H_
-#define STRATA_RPC_MONITOR_METRIC_FAMILIES_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -68,5 +67,3 @@ class Families {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_MONITOR_METRIC_FAMILIES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MONITOR_METRICS_H_
-#define STRATA_RPC_MONITOR_METRICS_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -48,5 +47,3 @@ void AddCalls(const CallObserver& calls, Families* out);
 void AddProcess(Families* out);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_MONITOR_METRICS_H_

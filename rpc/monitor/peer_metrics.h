@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MONITOR_PEER_METRICS_H_
-#define STRATA_RPC_MONITOR_PEER_METRICS_H_
+#pragma once
 
 #include <vector>
 
@@ -18,5 +17,3 @@ void AddPeers(const std::vector<peer::PeerStats>& peers, MemberId self,
 HistogramValue RoundTrips(const peer::PeerStats& peer);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_MONITOR_PEER_METRICS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MONITOR_PLAIN_HTTP_H_
-#define STRATA_RPC_MONITOR_PLAIN_HTTP_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -106,5 +105,3 @@ class PlainHttp {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_MONITOR_PLAIN_HTTP_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MONITOR_PREFIX_METRICS_H_
-#define STRATA_RPC_MONITOR_PREFIX_METRICS_H_
+#pragma once
 
 #include <string>
 
@@ -13,5 +12,3 @@ namespace strata::rpc {
 std::string PrefixMetricsText(server::Node* node);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_MONITOR_PREFIX_METRICS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MONITOR_REJOIN_METRICS_H_
-#define STRATA_RPC_MONITOR_REJOIN_METRICS_H_
+#pragma once
 
 #include <string>
 
@@ -13,5 +12,3 @@ namespace strata::rpc {
 std::string RejoinMetricsText(const server::rejoin::Progress* progress);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_MONITOR_REJOIN_METRICS_H_

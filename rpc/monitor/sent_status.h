@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_MONITOR_SENT_STATUS_H_
-#define STRATA_RPC_MONITOR_SENT_STATUS_H_
+#pragma once
 
 #include "base/status.h"
 #include "strata/level.h"
@@ -12,5 +11,3 @@ namespace strata::rpc {
 Status AsSent(Status status, Level level);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_MONITOR_SENT_STATUS_H_

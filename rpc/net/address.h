@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_NET_ADDRESS_H_
-#define STRATA_RPC_NET_ADDRESS_H_
+#pragma once
 
 #include <sys/socket.h>
 
@@ -55,5 +54,3 @@ void SetSocketOption(int fd, int level, int option, int value);
 void SetConnectionOptions(int fd);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_NET_ADDRESS_H_

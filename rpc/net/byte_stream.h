@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_NET_BYTE_STREAM_H_
-#define STRATA_RPC_NET_BYTE_STREAM_H_
+#pragma once
 
 #include <cstddef>
 #include <functional>
@@ -80,5 +79,3 @@ ByteStream::Result WriteSocket(int fd, std::string_view bytes);
 std::string SocketErrorText(int error);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_NET_BYTE_STREAM_H_

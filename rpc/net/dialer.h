@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_NET_DIALER_H_
-#define STRATA_RPC_NET_DIALER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -46,5 +45,3 @@ class Dialer {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_NET_DIALER_H_

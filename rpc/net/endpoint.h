@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_NET_ENDPOINT_H_
-#define STRATA_RPC_NET_ENDPOINT_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -27,5 +26,3 @@ struct Endpoint {
 StatusOr<Endpoint> ParseEndpoint(std::string_view given, bool tls);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_NET_ENDPOINT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_NET_IO_LOOP_H_
-#define STRATA_RPC_NET_IO_LOOP_H_
+#pragma once
 
 #include <memory>
 
@@ -14,5 +13,3 @@ namespace strata::rpc {
 std::unique_ptr<Loop> NewIoLoop(IoThread* thread);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_NET_IO_LOOP_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_NET_IO_POOL_H_
-#define STRATA_RPC_NET_IO_POOL_H_
+#pragma once
 
 #include <algorithm>
 #include <memory>
@@ -42,5 +41,3 @@ class IoPool {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_NET_IO_POOL_H_

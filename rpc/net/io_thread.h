@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_NET_IO_THREAD_H_
-#define STRATA_RPC_NET_IO_THREAD_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -64,5 +63,3 @@ class Deadline {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_NET_IO_THREAD_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_NET_LISTENER_H_
-#define STRATA_RPC_NET_LISTENER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -59,5 +58,3 @@ StatusOr<Listeners> OpenListeners(const std::vector<std::string>& addresses,
                                   const ListenOptions& options);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_NET_LISTENER_H_

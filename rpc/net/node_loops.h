@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_NET_NODE_LOOPS_H_
-#define STRATA_RPC_NET_NODE_LOOPS_H_
+#pragma once
 
 #include <functional>
 
@@ -45,5 +44,3 @@ struct NodeLoops {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_NET_NODE_LOOPS_H_

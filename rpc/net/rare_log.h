@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_NET_RARE_LOG_H_
-#define STRATA_RPC_NET_RARE_LOG_H_
+#pragma once
 
 #include <cstdint>
 #include <utility>
@@ -31,5 +30,3 @@ class RareLog {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_NET_RARE_LOG_H_

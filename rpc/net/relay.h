@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_NET_RELAY_H_
-#define STRATA_RPC_NET_RELAY_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -47,5 +46,3 @@ class Relay {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_NET_RELAY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_NET_SOCKET_H_
-#define STRATA_RPC_NET_SOCKET_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -50,5 +49,3 @@ class Socket {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_NET_SOCKET_H_

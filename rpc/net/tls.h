@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_NET_TLS_H_
-#define STRATA_RPC_NET_TLS_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -190,5 +189,3 @@ Status UseSelfSigned(Env* env, const std::string& directory,
                      int64_t wall_now, Logger* logger, TlsOptions* options);
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_NET_TLS_H_

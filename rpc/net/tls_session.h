@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_NET_TLS_SESSION_H_
-#define STRATA_RPC_NET_TLS_SESSION_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -81,5 +80,3 @@ class TlsSession {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_NET_TLS_SESSION_H_

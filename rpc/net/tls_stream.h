@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_NET_TLS_STREAM_H_
-#define STRATA_RPC_NET_TLS_STREAM_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -45,5 +44,3 @@ class TlsStream : public ByteStream {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_NET_TLS_STREAM_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_CODEC_H_
-#define STRATA_RPC_PEER_CODEC_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -102,5 +101,3 @@ class AppendDecoder : public Decoder {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_CODEC_H_

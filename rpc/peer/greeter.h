@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_GREETER_H_
-#define STRATA_RPC_PEER_GREETER_H_
+#pragma once
 
 #include <vector>
 
@@ -32,5 +31,3 @@ class Greeter {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_GREETER_H_

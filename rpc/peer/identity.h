@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_IDENTITY_H_
-#define STRATA_RPC_PEER_IDENTITY_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -53,5 +52,3 @@ struct Sender {
 std::optional<Sender> SenderOf(const HttpRequest& request);
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_IDENTITY_H_

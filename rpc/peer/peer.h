@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_PEER_H_
-#define STRATA_RPC_PEER_PEER_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -126,5 +125,3 @@ class Peer {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_PEER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_PIPELINE_H_
-#define STRATA_RPC_PEER_PIPELINE_H_
+#pragma once
 
 #include <deque>
 #include <functional>
@@ -45,5 +44,3 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_PIPELINE_H_

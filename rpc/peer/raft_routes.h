@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_RAFT_ROUTES_H_
-#define STRATA_RPC_PEER_RAFT_ROUTES_H_
+#pragma once
 
 #include <map>
 #include <memory>
@@ -82,5 +81,3 @@ class RaftRoutes {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_RAFT_ROUTES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_RECEIVER_GATE_H_
-#define STRATA_RPC_PEER_RECEIVER_GATE_H_
+#pragma once
 
 #include <utility>
 #include <vector>
@@ -41,5 +40,3 @@ class ReceiverGate {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_RECEIVER_GATE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_SNAPSHOT_RATE_H_
-#define STRATA_RPC_PEER_SNAPSHOT_RATE_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -65,5 +64,3 @@ class SnapshotRate {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_SNAPSHOT_RATE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_SNAPSHOT_RECEIVER_H_
-#define STRATA_RPC_PEER_SNAPSHOT_RECEIVER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -142,5 +141,3 @@ class SnapshotReceiver : public HttpHandler,
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_SNAPSHOT_RECEIVER_H_

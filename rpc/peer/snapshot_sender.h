@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_SNAPSHOT_SENDER_H_
-#define STRATA_RPC_PEER_SNAPSHOT_SENDER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -77,5 +76,3 @@ class SnapshotSender {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_SNAPSHOT_SENDER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_STATS_H_
-#define STRATA_RPC_PEER_STATS_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -116,5 +115,3 @@ class PeerCounters {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_STATS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_STREAM_READER_H_
-#define STRATA_RPC_PEER_STREAM_READER_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -93,5 +92,3 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_STREAM_READER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_STREAM_WRITER_H_
-#define STRATA_RPC_PEER_STREAM_WRITER_H_
+#pragma once
 
 #include <atomic>
 #include <deque>
@@ -68,5 +67,3 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_STREAM_WRITER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_TRANSPORT_H_
-#define STRATA_RPC_PEER_TRANSPORT_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -64,5 +63,3 @@ class PeerTransport : public raft::Transport {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_TRANSPORT_H_

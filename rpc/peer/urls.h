@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_URLS_H_
-#define STRATA_RPC_PEER_URLS_H_
+#pragma once
 
 #include <string>
 #include <utility>
@@ -34,5 +33,3 @@ class Urls {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_URLS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_ZSTD_STREAM_H_
-#define STRATA_RPC_PEER_ZSTD_STREAM_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -58,5 +57,3 @@ class ZstdReader {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_ZSTD_STREAM_H_

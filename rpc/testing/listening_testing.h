@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_TESTING_LISTENING_TESTING_H_
-#define STRATA_RPC_TESTING_LISTENING_TESTING_H_
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -35,5 +34,3 @@ class ListeningForTest {
 };
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_TESTING_LISTENING_TESTING_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_TESTING_MEMBER_TESTING_H_
-#define STRATA_RPC_TESTING_MEMBER_TESTING_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -79,5 +78,3 @@ TestAnswer Ask(const std::vector<HttpRoute>& routes, const std::string& method,
                std::vector<HttpRequest::Header> headers = {});
 
 }  // namespace strata::rpc
-
-#endif  // STRATA_RPC_TESTING_MEMBER_TESTING_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_X509_CHAIN_H_
-#define STRATA_RPC_X509_CHAIN_H_
+#pragma once
 
 #include <string>
 
@@ -32,5 +31,3 @@ Verdict VerifyChain(X509_STORE_CTX* context, Purpose purpose);
 Status CheckKeyType(const X509* certificate);
 
 }  // namespace strata::rpc::x509
-
-#endif  // STRATA_RPC_X509_CHAIN_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_X509_EXTENSIONS_H_
-#define STRATA_RPC_X509_EXTENSIONS_H_
+#pragma once
 
 #include "base/status.h"
 #include "rpc/x509/openssl.h"
@@ -11,5 +10,3 @@ namespace strata::rpc::x509 {
 Status CheckExtensions(const X509* certificate);
 
 }  // namespace strata::rpc::x509
-
-#endif  // STRATA_RPC_X509_EXTENSIONS_H_

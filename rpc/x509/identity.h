@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_X509_IDENTITY_H_
-#define STRATA_RPC_X509_IDENTITY_H_
+#pragma once
 
 #include <compare>
 #include <cstdint>
@@ -60,5 +59,3 @@ struct Expiry {
 Expiry ExpiryOf(const x509_st* certificate, const std::string& file);
 
 }  // namespace strata::rpc::x509
-
-#endif  // STRATA_RPC_X509_IDENTITY_H_

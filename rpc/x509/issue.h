@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_X509_ISSUE_H_
-#define STRATA_RPC_X509_ISSUE_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -50,5 +49,3 @@ StatusOr<std::string> Renew(X509* certificate, const Validity& validity,
                             const KeyPair& authority);
 
 }  // namespace strata::rpc::x509
-
-#endif  // STRATA_RPC_X509_ISSUE_H_

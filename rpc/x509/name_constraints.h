@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_X509_NAME_CONSTRAINTS_H_
-#define STRATA_RPC_X509_NAME_CONSTRAINTS_H_
+#pragma once
 
 #include <string>
 
@@ -26,5 +25,3 @@ bool AreValidConstraints(const NAME_CONSTRAINTS& constraints);
 std::string ConstraintViolation(const X509* authority, const X509* certificate);
 
 }  // namespace strata::rpc::x509
-
-#endif  // STRATA_RPC_X509_NAME_CONSTRAINTS_H_

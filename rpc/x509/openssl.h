@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_X509_OPENSSL_H_
-#define STRATA_RPC_X509_OPENSSL_H_
+#pragma once
 
 #include <openssl/bio.h>
 #include <openssl/err.h>
@@ -76,5 +75,3 @@ inline std::string OpensslError() {
 }
 
 }  // namespace strata::rpc::x509
-
-#endif  // STRATA_RPC_X509_OPENSSL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_X509_PEM_H_
-#define STRATA_RPC_X509_PEM_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -38,5 +37,3 @@ StatusOr<KeyPair> ReadKeyPair(const PemFile& certificate, const PemFile& key);
 StatusOr<OwnedCrl> ReadCrl(const PemFile& file);
 
 }  // namespace strata::rpc::x509
-
-#endif  // STRATA_RPC_X509_PEM_H_

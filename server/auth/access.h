@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_AUTH_ACCESS_H_
-#define STRATA_SERVER_AUTH_ACCESS_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -78,5 +77,3 @@ class Access {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_AUTH_ACCESS_H_

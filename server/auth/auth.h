@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_AUTH_AUTH_H_
-#define STRATA_SERVER_AUTH_AUTH_H_
+#pragma once
 
 #include <atomic>
 #include <memory>
@@ -76,5 +75,3 @@ class Auth {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_AUTH_AUTH_H_

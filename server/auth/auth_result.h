@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_AUTH_AUTH_RESULT_H_
-#define STRATA_SERVER_AUTH_AUTH_RESULT_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -21,5 +20,3 @@ struct AuthResult {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_AUTH_AUTH_RESULT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_AUTH_AUTH_STORE_H_
-#define STRATA_SERVER_AUTH_AUTH_STORE_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -133,5 +132,3 @@ class AuthStore {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_AUTH_AUTH_STORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_AUTH_CREDENTIALS_H_
-#define STRATA_SERVER_AUTH_CREDENTIALS_H_
+#pragma once
 
 #include <chrono>
 #include <string>
@@ -56,5 +55,3 @@ struct KeptCredentials {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_AUTH_CREDENTIALS_H_

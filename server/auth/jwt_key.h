@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_AUTH_JWT_KEY_H_
-#define STRATA_SERVER_AUTH_JWT_KEY_H_
+#pragma once
 
 #include <openssl/evp.h>
 
@@ -56,5 +55,3 @@ class JwtKey {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_AUTH_JWT_KEY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_AUTH_JWT_TOKENS_H_
-#define STRATA_SERVER_AUTH_JWT_TOKENS_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -71,5 +70,3 @@ class JwtTokens final : public Tokens {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_AUTH_JWT_TOKENS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_AUTH_KEY_PERMISSIONS_H_
-#define STRATA_SERVER_AUTH_KEY_PERMISSIONS_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -39,5 +38,3 @@ class KeyPermissions {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_AUTH_KEY_PERMISSIONS_H_

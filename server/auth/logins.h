@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_AUTH_LOGINS_H_
-#define STRATA_SERVER_AUTH_LOGINS_H_
+#pragma once
 
 #include <array>
 #include <deque>
@@ -100,5 +99,3 @@ class Logins : public std::enable_shared_from_this<Logins> {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_AUTH_LOGINS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_AUTH_PASSWORD_H_
-#define STRATA_SERVER_AUTH_PASSWORD_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -30,5 +29,3 @@ StatusOr<std::string> HashPassword(std::string_view password, int cost,
 bool IsPassword(std::string_view password, std::string_view hash);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_AUTH_PASSWORD_H_

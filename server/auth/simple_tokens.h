@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_AUTH_SIMPLE_TOKENS_H_
-#define STRATA_SERVER_AUTH_SIMPLE_TOKENS_H_
+#pragma once
 
 #include <atomic>
 #include <chrono>
@@ -83,5 +82,3 @@ class SimpleTokens final : public Tokens {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_AUTH_SIMPLE_TOKENS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_AUTH_TOKENS_H_
-#define STRATA_SERVER_AUTH_TOKENS_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -46,5 +45,3 @@ class Tokens {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_AUTH_TOKENS_H_

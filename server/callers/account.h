@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_CALLERS_ACCOUNT_H_
-#define STRATA_SERVER_CALLERS_ACCOUNT_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -148,5 +147,3 @@ class CallerAccount {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_CALLERS_ACCOUNT_H_

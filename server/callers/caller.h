@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_CALLERS_CALLER_H_
-#define STRATA_SERVER_CALLERS_CALLER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -66,5 +65,3 @@ struct CallerUsage {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_CALLERS_CALLER_H_

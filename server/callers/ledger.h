@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_CALLERS_LEDGER_H_
-#define STRATA_SERVER_CALLERS_LEDGER_H_
+#pragma once
 
 #include <cstddef>
 #include <functional>
@@ -76,5 +75,3 @@ class CallerLedger {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_CALLERS_LEDGER_H_

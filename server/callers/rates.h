@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_CALLERS_RATES_H_
-#define STRATA_SERVER_CALLERS_RATES_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -62,5 +61,3 @@ class CallerRates {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_CALLERS_RATES_H_

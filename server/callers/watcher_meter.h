@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_CALLERS_WATCHER_METER_H_
-#define STRATA_SERVER_CALLERS_WATCHER_METER_H_
+#pragma once
 
 #include <cstddef>
 #include <string_view>
@@ -23,5 +22,3 @@ class WatcherMeter {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_CALLERS_WATCHER_METER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_CHECK_LOG_H_
-#define STRATA_SERVER_DIRECTORY_CHECK_LOG_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -45,5 +44,3 @@ Status CheckLog(const NodeOptions& options, const NodeDeps& world,
                 std::optional<Departure>* departure);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_CHECK_LOG_H_

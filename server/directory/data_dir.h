@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_DATA_DIR_H_
-#define STRATA_SERVER_DIRECTORY_DATA_DIR_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -80,5 +79,3 @@ StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
                               const NodeDeps& world);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_DATA_DIR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_FIRST_LOG_H_
-#define STRATA_SERVER_DIRECTORY_FIRST_LOG_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -46,5 +45,3 @@ raft::Entry MoveVoter(MemberId member, const std::vector<std::string>& urls,
                       LogIndex index, Term term);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_FIRST_LOG_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_IDENTITY_H_
-#define STRATA_SERVER_DIRECTORY_IDENTITY_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -35,5 +34,3 @@ StatusOr<snapshot::MemberRecord> FindLocalMember(
     std::vector<std::string> advertise_peer_urls);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_IDENTITY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_LOG_SUMMARY_H_
-#define STRATA_SERVER_DIRECTORY_LOG_SUMMARY_H_
+#pragma once
 
 #include <compare>
 #include <cstddef>
@@ -60,5 +59,3 @@ std::string PointText(const LogSummary::Point& point);
 StatusOr<LogSummary> ReadLogSummary(Env* env, const std::string& directory);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_LOG_SUMMARY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_MEMBER_LEVEL_H_
-#define STRATA_SERVER_DIRECTORY_MEMBER_LEVEL_H_
+#pragma once
 
 #include <optional>
 
@@ -32,5 +31,3 @@ inline StatusOr<Level> MemberLevel(Level cluster, std::optional<Level> wanted,
 }
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_MEMBER_LEVEL_H_

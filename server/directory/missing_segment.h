@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_MISSING_SEGMENT_H_
-#define STRATA_SERVER_DIRECTORY_MISSING_SEGMENT_H_
+#pragma once
 
 #include <string>
 
@@ -23,5 +22,3 @@ Status ExplainLateLog(const Status& status, const std::string& database,
                       LogIndex applied);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_MISSING_SEGMENT_H_

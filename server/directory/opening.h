@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_OPENING_H_
-#define STRATA_SERVER_DIRECTORY_OPENING_H_
+#pragma once
 
 #include <string>
 #include <utility>
@@ -57,5 +56,3 @@ class Opening {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_OPENING_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_READ_ONLY_STORE_H_
-#define STRATA_SERVER_DIRECTORY_READ_ONLY_STORE_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -110,5 +109,3 @@ class ReadOnlyStore {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_READ_ONLY_STORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_REPAIR_TABLES_H_
-#define STRATA_SERVER_DIRECTORY_REPAIR_TABLES_H_
+#pragma once
 
 #include <cstddef>
 
@@ -23,5 +22,3 @@ StatusOr<size_t> RepairTables(const snapshot::Membership& membership,
                               engine::Store* store);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_REPAIR_TABLES_H_

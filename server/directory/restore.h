@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_RESTORE_H_
-#define STRATA_SERVER_DIRECTORY_RESTORE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -124,5 +123,3 @@ Status SkipRevisions(const NodeOptions& options, const NodeDeps& world,
                      const snapshot::Membership& membership, Revision revision);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_RESTORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_SCRATCH_DIR_H_
-#define STRATA_SERVER_DIRECTORY_SCRATCH_DIR_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -41,5 +40,3 @@ class ScratchDir {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_SCRATCH_DIR_H_

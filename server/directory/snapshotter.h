@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_SNAPSHOTTER_H_
-#define STRATA_SERVER_DIRECTORY_SNAPSHOTTER_H_
+#pragma once
 
 #include <algorithm>
 #include <atomic>
@@ -123,5 +122,3 @@ class Snapshotter {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_SNAPSHOTTER_H_

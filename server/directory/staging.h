@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_STAGING_H_
-#define STRATA_SERVER_DIRECTORY_STAGING_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -63,5 +62,3 @@ Status FinishInstall(Env* env, const std::string& data_dir,
 Status MoveEntries(Env* env, const std::string& from, const std::string& to);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_STAGING_H_

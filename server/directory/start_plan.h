@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_START_PLAN_H_
-#define STRATA_SERVER_DIRECTORY_START_PLAN_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -151,5 +150,3 @@ struct StartPlan {
 StartPlan DecideStart(const StartFacts& facts);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_START_PLAN_H_

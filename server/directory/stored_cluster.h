@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_DIRECTORY_STORED_CLUSTER_H_
-#define STRATA_SERVER_DIRECTORY_STORED_CLUSTER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -47,5 +46,3 @@ Status CheckMembersMatch(const snapshot::Membership& membership,
                          const raft::ConfState& conf_state);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_DIRECTORY_STORED_CLUSTER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LINEAGE_DATA_SUMMARY_H_
-#define STRATA_SERVER_LINEAGE_DATA_SUMMARY_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -35,5 +34,3 @@ bool LineagesDiffer(const Lineage& a, const Lineage& b);
 bool WasRecoveredFrom(const Lineage& later, const Lineage& earlier);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_LINEAGE_DATA_SUMMARY_H_

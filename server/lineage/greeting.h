@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LINEAGE_GREETING_H_
-#define STRATA_SERVER_LINEAGE_GREETING_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -57,5 +56,3 @@ Relation Relate(const Greeting& a, const Greeting& b);
 bool Overwrites(const History& leader, const History& follower);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_LINEAGE_GREETING_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LINEAGE_HISTORY_H_
-#define STRATA_SERVER_LINEAGE_HISTORY_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -95,5 +94,3 @@ bool IsMark(std::string_view entry_data);
 std::optional<HistoryMark> DecodeMark(std::string_view entry_data);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_LINEAGE_HISTORY_H_

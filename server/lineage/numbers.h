@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LINEAGE_NUMBERS_H_
-#define STRATA_SERVER_LINEAGE_NUMBERS_H_
+#pragma once
 
 #include <array>
 #include <cstddef>
@@ -35,5 +34,3 @@ bool ConsumeNumbers(std::string_view* in, std::array<uint64_t, N>* numbers,
 }
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_LINEAGE_NUMBERS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LINEAGE_QUORUM_RECORD_H_
-#define STRATA_SERVER_LINEAGE_QUORUM_RECORD_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -42,5 +41,3 @@ std::string EncodeQuorumRecord(const QuorumRecord& record);
 std::optional<QuorumRecord> DecodeQuorumRecord(std::string_view bytes);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_LINEAGE_QUORUM_RECORD_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LINEAGE_TRACKER_H_
-#define STRATA_SERVER_LINEAGE_TRACKER_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -100,5 +99,3 @@ class HistoryTracker {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_LINEAGE_TRACKER_H_

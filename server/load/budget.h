@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LOAD_BUDGET_H_
-#define STRATA_SERVER_LOAD_BUDGET_H_
+#pragma once
 
 #include <atomic>
 #include <chrono>
@@ -158,5 +157,3 @@ class StallGuard {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_LOAD_BUDGET_H_

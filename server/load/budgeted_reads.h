@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LOAD_BUDGETED_READS_H_
-#define STRATA_SERVER_LOAD_BUDGETED_READS_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -45,5 +44,3 @@ void ReadAfterApply(ReadPool* pool, CallBudget* call,
 Status AppliedWithoutResponse(const Status& cause);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_LOAD_BUDGETED_READS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LOAD_CALL_ORIGIN_H_
-#define STRATA_SERVER_LOAD_CALL_ORIGIN_H_
+#pragma once
 
 #include <functional>
 
@@ -17,5 +16,3 @@ class CallOrigin {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_LOAD_CALL_ORIGIN_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LOAD_DEFERRED_READS_H_
-#define STRATA_SERVER_LOAD_DEFERRED_READS_H_
+#pragma once
 
 #include <memory>
 #include <utility>
@@ -49,5 +48,3 @@ inline TxnResult AsTxnResult(OpResult response) {
 }
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_LOAD_DEFERRED_READS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LOAD_DIFF_READS_H_
-#define STRATA_SERVER_LOAD_DIFF_READS_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -44,5 +43,3 @@ class DiffReads {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_LOAD_DIFF_READS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LOAD_OVERDUE_KEYS_H_
-#define STRATA_SERVER_LOAD_OVERDUE_KEYS_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -62,5 +61,3 @@ class OverdueKeys {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_LOAD_OVERDUE_KEYS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LOAD_READ_POOL_H_
-#define STRATA_SERVER_LOAD_READ_POOL_H_
+#pragma once
 
 #include <deque>
 #include <functional>
@@ -60,5 +59,3 @@ class ReadPool : public std::enable_shared_from_this<ReadPool> {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_LOAD_READ_POOL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_LOAD_TXN_READS_H_
-#define STRATA_SERVER_LOAD_TXN_READS_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -112,5 +111,3 @@ class TxnReads {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_LOAD_TXN_READS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_CLOCK_STEPS_H_
-#define STRATA_SERVER_MEMBERS_CLOCK_STEPS_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -37,5 +36,3 @@ class ClockSteps {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_CLOCK_STEPS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_CLUSTER_CLOCK_H_
-#define STRATA_SERVER_MEMBERS_CLUSTER_CLOCK_H_
+#pragma once
 
 #include <atomic>
 #include <chrono>
@@ -51,5 +50,3 @@ class ClusterClock {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_CLUSTER_CLOCK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_CLUSTER_VERSION_H_
-#define STRATA_SERVER_MEMBERS_CLUSTER_VERSION_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -70,5 +69,3 @@ class ClusterVersion {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_CLUSTER_VERSION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_CONSENSUS_H_
-#define STRATA_SERVER_MEMBERS_CONSENSUS_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -54,5 +53,3 @@ class Consensus {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_CONSENSUS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_DAMAGE_ALARMS_H_
-#define STRATA_SERVER_MEMBERS_DAMAGE_ALARMS_H_
+#pragma once
 
 #include <atomic>
 #include <map>
@@ -75,5 +74,3 @@ class DamageAlarms {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_DAMAGE_ALARMS_H_

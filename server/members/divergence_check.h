@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_DIVERGENCE_CHECK_H_
-#define STRATA_SERVER_MEMBERS_DIVERGENCE_CHECK_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -58,5 +57,3 @@ class DivergenceCheck {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_DIVERGENCE_CHECK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_ENTRY_FORM_H_
-#define STRATA_SERVER_MEMBERS_ENTRY_FORM_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -40,5 +39,3 @@ std::optional<raft::Message> ConvertEntries(raft::Message message,
 std::unique_ptr<raft::EntryAdapter> NewEntryAdapter();
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_ENTRY_FORM_H_

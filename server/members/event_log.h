@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_EVENT_LOG_H_
-#define STRATA_SERVER_MEMBERS_EVENT_LOG_H_
+#pragma once
 
 #include <string>
 
@@ -22,5 +21,3 @@ void LogMemberChange(const MemberContext& member,
                      const raft::ConfChange& change);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_EVENT_LOG_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_FEATURE_SUPPORT_H_
-#define STRATA_SERVER_MEMBERS_FEATURE_SUPPORT_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -68,5 +67,3 @@ class FeatureSupport {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_FEATURE_SUPPORT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_HISTORY_GUARD_H_
-#define STRATA_SERVER_MEMBERS_HISTORY_GUARD_H_
+#pragma once
 
 #include <cstdint>
 #include <set>
@@ -66,5 +65,3 @@ class HistoryGuard final : public raft::MessageGuard {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_HISTORY_GUARD_H_

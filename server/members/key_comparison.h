@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_KEY_COMPARISON_H_
-#define STRATA_SERVER_MEMBERS_KEY_COMPARISON_H_
+#pragma once
 
 #include <functional>
 #include <vector>
@@ -27,5 +26,3 @@ void CompareKeys(MemberContext* member, const engine::Store* store,
                  std::function<void(const Agreement&)> done);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_KEY_COMPARISON_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_LEADER_CLIENT_H_
-#define STRATA_SERVER_MEMBERS_LEADER_CLIENT_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -85,5 +84,3 @@ class LeaderClient {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_LEADER_CLIENT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_MEMBER_CHANGES_H_
-#define STRATA_SERVER_MEMBERS_MEMBER_CHANGES_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -60,5 +59,3 @@ class MemberChanges {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_MEMBER_CHANGES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_MEMBER_CONTEXT_H_
-#define STRATA_SERVER_MEMBERS_MEMBER_CONTEXT_H_
+#pragma once
 
 #include <algorithm>
 #include <atomic>
@@ -140,5 +139,3 @@ struct MemberContext {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_MEMBER_CONTEXT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_NEW_VOTERS_H_
-#define STRATA_SERVER_MEMBERS_NEW_VOTERS_H_
+#pragma once
 
 #include <map>
 
@@ -40,5 +39,3 @@ class NewVoters {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_NEW_VOTERS_H_

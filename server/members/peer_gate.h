@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_PEER_GATE_H_
-#define STRATA_SERVER_MEMBERS_PEER_GATE_H_
+#pragma once
 
 #include <atomic>
 #include <chrono>
@@ -152,5 +151,3 @@ class PeerGate final : public raft::Handshake {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_PEER_GATE_H_

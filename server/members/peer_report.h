@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_PEER_REPORT_H_
-#define STRATA_SERVER_MEMBERS_PEER_REPORT_H_
+#pragma once
 
 #include <map>
 #include <string>
@@ -21,5 +20,3 @@ struct PeerReport {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_PEER_REPORT_H_

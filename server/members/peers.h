@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_PEERS_H_
-#define STRATA_SERVER_MEMBERS_PEERS_H_
+#pragma once
 
 #include "raft/types.h"
 #include "server/members/member_context.h"
@@ -32,5 +31,3 @@ class Peers {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_PEERS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_PUBLISHER_H_
-#define STRATA_SERVER_MEMBERS_PUBLISHER_H_
+#pragma once
 
 #include <atomic>
 #include <deque>
@@ -62,5 +61,3 @@ class Publisher {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_PUBLISHER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_QUORUM_CHECK_H_
-#define STRATA_SERVER_MEMBERS_QUORUM_CHECK_H_
+#pragma once
 
 #include <vector>
 
@@ -35,5 +34,3 @@ class QuorumCheck {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_QUORUM_CHECK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_QUORUM_WITNESS_H_
-#define STRATA_SERVER_MEMBERS_QUORUM_WITNESS_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -95,5 +94,3 @@ class QuorumWitness {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_QUORUM_WITNESS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_RELEASES_H_
-#define STRATA_SERVER_MEMBERS_RELEASES_H_
+#pragma once
 
 #include <array>
 #include <functional>
@@ -32,5 +31,3 @@ void AskReleases(MemberContext* member,
                  const std::function<void(const Releases&)>& done);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_RELEASES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_STAND_INS_H_
-#define STRATA_SERVER_MEMBERS_STAND_INS_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -64,5 +63,3 @@ class StandIns {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_STAND_INS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_MEMBERS_TIMERS_H_
-#define STRATA_SERVER_MEMBERS_TIMERS_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -42,5 +41,3 @@ class Timers {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_MEMBERS_TIMERS_H_

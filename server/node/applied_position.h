@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_APPLIED_POSITION_H_
-#define STRATA_SERVER_NODE_APPLIED_POSITION_H_
+#pragma once
 
 #include "base/status.h"
 #include "base/types.h"
@@ -78,5 +77,3 @@ class AppliedPosition {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_APPLIED_POSITION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_CLOCK_POLLER_H_
-#define STRATA_SERVER_NODE_CLOCK_POLLER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -112,5 +111,3 @@ class ClockPoller {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_CLOCK_POLLER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_ENTRY_CLOCK_H_
-#define STRATA_SERVER_NODE_ENTRY_CLOCK_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -48,5 +47,3 @@ class EntryClock {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_ENTRY_CLOCK_H_

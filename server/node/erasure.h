@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_ERASURE_H_
-#define STRATA_SERVER_NODE_ERASURE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -105,5 +104,3 @@ class Erasure {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_ERASURE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_EXPIRER_H_
-#define STRATA_SERVER_NODE_EXPIRER_H_
+#pragma once
 
 #include <atomic>
 #include <chrono>
@@ -189,5 +188,3 @@ class Expirer {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_EXPIRER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_EXPIRY_H_
-#define STRATA_SERVER_NODE_EXPIRY_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -64,5 +63,3 @@ class Expiry {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_EXPIRY_H_

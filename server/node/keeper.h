@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_KEEPER_H_
-#define STRATA_SERVER_NODE_KEEPER_H_
+#pragma once
 
 #include <atomic>
 #include <deque>
@@ -142,5 +141,3 @@ class Keeper {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_KEEPER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_LEADER_DUTIES_H_
-#define STRATA_SERVER_NODE_LEADER_DUTIES_H_
+#pragma once
 
 #include "base/types.h"
 #include "engine/store/store.h"
@@ -55,5 +54,3 @@ class LeaderDuties {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_LEADER_DUTIES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_LEADER_QUESTIONS_H_
-#define STRATA_SERVER_NODE_LEADER_QUESTIONS_H_
+#pragma once
 
 #include <algorithm>
 #include <atomic>
@@ -174,5 +173,3 @@ class LeaderQuestions {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_LEADER_QUESTIONS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_LEASE_REQUESTS_H_
-#define STRATA_SERVER_NODE_LEASE_REQUESTS_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -55,5 +54,3 @@ class LeaseRequests {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_LEASE_REQUESTS_H_

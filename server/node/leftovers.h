@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_LEFTOVERS_H_
-#define STRATA_SERVER_NODE_LEFTOVERS_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -23,5 +22,3 @@ StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
                                                    MemberLog log);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_LEFTOVERS_H_

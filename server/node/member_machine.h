@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_MEMBER_MACHINE_H_
-#define STRATA_SERVER_NODE_MEMBER_MACHINE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -177,5 +176,3 @@ class MemberMachine final : public raft::Machine {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_MEMBER_MACHINE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_MEMBER_STORE_H_
-#define STRATA_SERVER_NODE_MEMBER_STORE_H_
+#pragma once
 
 #include <memory>
 
@@ -27,5 +26,3 @@ struct MemberStore {
 StatusOr<MemberStore> OpenMemberStore(MemberContext* member, DataDir* dir);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_MEMBER_STORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_NODE_H_
-#define STRATA_SERVER_NODE_NODE_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -228,5 +227,3 @@ class Node {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_NODE_H_

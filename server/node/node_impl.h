@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_NODE_IMPL_H_
-#define STRATA_SERVER_NODE_NODE_IMPL_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -235,5 +234,3 @@ class NodeImpl final : public Node {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_NODE_IMPL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_OWN_REQUESTS_H_
-#define STRATA_SERVER_NODE_OWN_REQUESTS_H_
+#pragma once
 
 #include <functional>
 
@@ -44,5 +43,3 @@ class OwnRequests {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_OWN_REQUESTS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_PROPOSALS_H_
-#define STRATA_SERVER_NODE_PROPOSALS_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -127,5 +126,3 @@ class Proposals final : public Consensus {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_PROPOSALS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_QUOTA_ROOM_H_
-#define STRATA_SERVER_NODE_QUOTA_ROOM_H_
+#pragma once
 
 #include <algorithm>
 #include <cstdint>
@@ -50,5 +49,3 @@ class QuotaRoom {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_QUOTA_ROOM_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_REPLACEABLE_STORE_H_
-#define STRATA_SERVER_NODE_REPLACEABLE_STORE_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -153,5 +152,3 @@ class ReplaceableStore : public engine::Store {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_REPLACEABLE_STORE_H_

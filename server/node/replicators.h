@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_REPLICATORS_H_
-#define STRATA_SERVER_NODE_REPLICATORS_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -119,5 +118,3 @@ class Replicators {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_REPLICATORS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_RULE_AGREEMENT_H_
-#define STRATA_SERVER_NODE_RULE_AGREEMENT_H_
+#pragma once
 
 #include <map>
 #include <optional>
@@ -44,5 +43,3 @@ class RuleAgreement {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_RULE_AGREEMENT_H_

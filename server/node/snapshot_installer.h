@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_SNAPSHOT_INSTALLER_H_
-#define STRATA_SERVER_NODE_SNAPSHOT_INSTALLER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -60,5 +59,3 @@ class SnapshotInstaller {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_SNAPSHOT_INSTALLER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_SNAPSHOT_MAKER_H_
-#define STRATA_SERVER_NODE_SNAPSHOT_MAKER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -38,5 +37,3 @@ class SnapshotMaker {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_SNAPSHOT_MAKER_H_

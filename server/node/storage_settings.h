@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_STORAGE_SETTINGS_H_
-#define STRATA_SERVER_NODE_STORAGE_SETTINGS_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -36,5 +35,3 @@ void WarnOfIgnoredOptions(const NodeOptions& options,
                           const engine::BackendSizes& database, Logger* logger);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_STORAGE_SETTINGS_H_

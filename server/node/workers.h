@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_NODE_WORKERS_H_
-#define STRATA_SERVER_NODE_WORKERS_H_
+#pragma once
 
 #include <memory>
 
@@ -80,5 +79,3 @@ class Workers {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_NODE_WORKERS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_ADMISSIONS_H_
-#define STRATA_SERVER_REJOIN_ADMISSIONS_H_
+#pragma once
 
 #include <cstddef>
 #include <functional>
@@ -71,5 +70,3 @@ class Admissions {
 };
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_ADMISSIONS_H_

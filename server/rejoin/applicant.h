@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_APPLICANT_H_
-#define STRATA_SERVER_REJOIN_APPLICANT_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -87,5 +86,3 @@ class Applicant {
 };
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_APPLICANT_H_

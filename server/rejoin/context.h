@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_CONTEXT_H_
-#define STRATA_SERVER_REJOIN_CONTEXT_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -64,5 +63,3 @@ struct Context {
 };
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_CONTEXT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_FIELDS_H_
-#define STRATA_SERVER_REJOIN_FIELDS_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -134,5 +133,3 @@ void AdmissionFields(Visitor& field, T* admission) {
 }
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_FIELDS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_FOUNDING_H_
-#define STRATA_SERVER_REJOIN_FOUNDING_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -32,5 +31,3 @@ using FoundingCheck =
     std::function<void(std::function<void(StatusOr<Founding>)>)>;
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_FOUNDING_H_

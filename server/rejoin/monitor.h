@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_MONITOR_H_
-#define STRATA_SERVER_REJOIN_MONITOR_H_
+#pragma once
 
 #include <functional>
 #include <vector>
@@ -43,5 +42,3 @@ class Monitor {
 };
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_MONITOR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_OLD_FILES_H_
-#define STRATA_SERVER_REJOIN_OLD_FILES_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -30,5 +29,3 @@ std::string SetPath(const NodeOptions& options, uint64_t set);
 Status SetAside(Env* env, const NodeOptions& options, uint64_t set);
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_OLD_FILES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_PROGRESS_H_
-#define STRATA_SERVER_REJOIN_PROGRESS_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -78,5 +77,3 @@ class Progress {
 };
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_PROGRESS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_PROTOCOL_H_
-#define STRATA_SERVER_REJOIN_PROTOCOL_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -93,5 +92,3 @@ StatusOr<Application> DecodeApplication(const std::string& text);
 StatusOr<Admission> DecodeAdmission(const std::string& text);
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_PROTOCOL_H_

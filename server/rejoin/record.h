@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_RECORD_H_
-#define STRATA_SERVER_REJOIN_RECORD_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -96,5 +95,3 @@ StatusOr<Orders> ReadOrders(Env* env, const std::string& data_dir);
 Status WriteOrders(Env* env, const std::string& data_dir, const Orders& orders);
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_RECORD_H_

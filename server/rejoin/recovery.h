@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_RECOVERY_H_
-#define STRATA_SERVER_REJOIN_RECOVERY_H_
+#pragma once
 
 #include <functional>
 #include <optional>
@@ -57,5 +56,3 @@ class Recovery {
 };
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_RECOVERY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_RECOVERY_CALL_H_
-#define STRATA_SERVER_REJOIN_RECOVERY_CALL_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -71,5 +70,3 @@ StatusOr<RecoverRequest> DecodeRecoverRequest(std::string_view bytes);
 StatusOr<Survivor> DecodeSurvivor(const std::string& text);
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_RECOVERY_CALL_H_

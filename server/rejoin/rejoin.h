@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_REJOIN_H_
-#define STRATA_SERVER_REJOIN_REJOIN_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -131,5 +130,3 @@ DataSummary DescribeData(Node& node);
 Status RejoinDisabledError();
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_REJOIN_H_

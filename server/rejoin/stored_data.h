@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_STORED_DATA_H_
-#define STRATA_SERVER_REJOIN_STORED_DATA_H_
+#pragma once
 
 #include "base/status.h"
 #include "server/directory/log_summary.h"
@@ -16,5 +15,3 @@ StatusOr<Lineage> ReadLineage(const Context& context, const LogSummary& log);
 Status CountKeys(const Context& context, DataSummary* data);
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_STORED_DATA_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_STRAND_H_
-#define STRATA_SERVER_REJOIN_STRAND_H_
+#pragma once
 
 #include <memory>
 #include <utility>
@@ -65,5 +64,3 @@ class Strand {
 };
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_STRAND_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REJOIN_SURVEY_H_
-#define STRATA_SERVER_REJOIN_SURVEY_H_
+#pragma once
 
 #include <cstddef>
 #include <functional>
@@ -49,5 +48,3 @@ void CompareHashes(const OpenNode& open, const Strand& strand,
 std::vector<MemberId> CorruptMembers(const Node& node);
 
 }  // namespace strata::server::rejoin
-
-#endif  // STRATA_SERVER_REJOIN_SURVEY_H_

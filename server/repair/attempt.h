@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_ATTEMPT_H_
-#define STRATA_SERVER_REPAIR_ATTEMPT_H_
+#pragma once
 
 #include <optional>
 #include <vector>
@@ -56,5 +55,3 @@ struct Attempt {
 };
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_ATTEMPT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_CHANGE_RANGE_H_
-#define STRATA_SERVER_REPAIR_CHANGE_RANGE_H_
+#pragma once
 
 #include <algorithm>
 #include <vector>
@@ -45,5 +44,3 @@ inline engine::ChangeId ChangeAt(std::string_view key, engine::ChangeId otherwis
 }
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_CHANGE_RANGE_H_

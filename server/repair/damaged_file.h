@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_DAMAGED_FILE_H_
-#define STRATA_SERVER_REPAIR_DAMAGED_FILE_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -97,5 +96,3 @@ inline btree::Item ItemAt(const btree::Page& page, int i) {
 }
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_DAMAGED_FILE_H_

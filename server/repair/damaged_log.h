@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_DAMAGED_LOG_H_
-#define STRATA_SERVER_REPAIR_DAMAGED_LOG_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -91,5 +90,3 @@ class DamagedLog {
 };
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_DAMAGED_LOG_H_

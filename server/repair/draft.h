@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_DRAFT_H_
-#define STRATA_SERVER_REPAIR_DRAFT_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -57,5 +56,3 @@ class Draft {
 };
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_DRAFT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_FILE_STATE_H_
-#define STRATA_SERVER_REPAIR_FILE_STATE_H_
+#pragma once
 
 #include <array>
 #include <map>
@@ -70,5 +69,3 @@ struct FileState {
 std::optional<engine::Table> TableNamed(std::string_view name);
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_FILE_STATE_H_

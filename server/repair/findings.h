@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_FINDINGS_H_
-#define STRATA_SERVER_REPAIR_FINDINGS_H_
+#pragma once
 
 #include <bitset>
 #include <string>
@@ -89,5 +88,3 @@ class Findings {
 };
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_FINDINGS_H_

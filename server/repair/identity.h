@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_IDENTITY_H_
-#define STRATA_SERVER_REPAIR_IDENTITY_H_
+#pragma once
 
 #include <string>
 
@@ -31,5 +30,3 @@ struct Identity {
 };
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_IDENTITY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_KEPT_BLOCKS_H_
-#define STRATA_SERVER_REPAIR_KEPT_BLOCKS_H_
+#pragma once
 
 #include <string_view>
 
@@ -35,5 +34,3 @@ Status AddSpareVersions(const FoundRows& blocks, bool has_whole_journal,
 Status RewriteJournal(bool restores_entries, Attempt* attempt);
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_KEPT_BLOCKS_H_

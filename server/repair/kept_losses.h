@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_KEPT_LOSSES_H_
-#define STRATA_SERVER_REPAIR_KEPT_LOSSES_H_
+#pragma once
 
 #include <functional>
 #include <string_view>
@@ -40,5 +39,3 @@ void AddLossOfAllKeys(const engine::keep::Loss& added,
                       std::vector<engine::keep::Loss>* losses);
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_KEPT_LOSSES_H_

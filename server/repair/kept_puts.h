@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_KEPT_PUTS_H_
-#define STRATA_SERVER_REPAIR_KEPT_PUTS_H_
+#pragma once
 
 #include "server/repair/key_table.h"
 
@@ -19,5 +18,3 @@ namespace strata::server::repair {
 Status CorrectPutsByKeptHistory(CopiedKeys* keys, Attempt* attempt);
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_KEPT_PUTS_H_

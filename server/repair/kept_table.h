@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_KEPT_TABLE_H_
-#define STRATA_SERVER_REPAIR_KEPT_TABLE_H_
+#pragma once
 
 #include "server/repair/key_table.h"
 
@@ -23,5 +22,3 @@ Status ReadKeptAccount(Attempt* attempt);
 Status ReconcileKeptHistory(CopiedKeys* keys, Attempt* attempt);
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_KEPT_TABLE_H_

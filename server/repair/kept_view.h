@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_KEPT_VIEW_H_
-#define STRATA_SERVER_REPAIR_KEPT_VIEW_H_
+#pragma once
 
 #include <memory>
 #include <string_view>
@@ -55,5 +54,3 @@ class KeptView {
 };
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_KEPT_VIEW_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_KEY_TABLE_H_
-#define STRATA_SERVER_REPAIR_KEY_TABLE_H_
+#pragma once
 
 #include <set>
 
@@ -56,5 +55,3 @@ struct CopiedKeys {
 StatusOr<CopiedKeys> CopyKeys(Attempt* attempt);
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_KEY_TABLE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_LOG_PLACES_H_
-#define STRATA_SERVER_REPAIR_LOG_PLACES_H_
+#pragma once
 
 #include <optional>
 #include <vector>
@@ -52,5 +51,3 @@ class LogPlaces {
 };
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_LOG_PLACES_H_

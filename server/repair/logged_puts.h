@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_LOGGED_PUTS_H_
-#define STRATA_SERVER_REPAIR_LOGGED_PUTS_H_
+#pragma once
 
 #include <cstdint>
 
@@ -26,5 +25,3 @@ inline constexpr uint32_t kFirstUnknownSub = 1 << 30;
 Status CopyLastPuts(CopiedKeys* keys, Attempt* attempt);
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_LOGGED_PUTS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_LOSSES_H_
-#define STRATA_SERVER_REPAIR_LOSSES_H_
+#pragma once
 
 #include <optional>
 #include <set>
@@ -69,5 +68,3 @@ class Losses {
 };
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_LOSSES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_PAGE_SEARCH_H_
-#define STRATA_SERVER_REPAIR_PAGE_SEARCH_H_
+#pragma once
 
 #include <map>
 #include <vector>
@@ -44,5 +43,3 @@ struct FoundPages {
 std::optional<engine::Table> RecognizeRow(const btree::Item& row);
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_PAGE_SEARCH_H_

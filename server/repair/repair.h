@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_REPAIR_H_
-#define STRATA_SERVER_REPAIR_REPAIR_H_
+#pragma once
 
 #include <string>
 
@@ -16,5 +15,3 @@ StatusOr<RepairReport> RepairDirectory(const std::string& damaged,
                                        const RepairOptions& options);
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_REPAIR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_REPLAY_H_
-#define STRATA_SERVER_REPAIR_REPLAY_H_
+#pragma once
 
 #include <set>
 
@@ -28,5 +27,3 @@ StatusOr<bool> ReplayLog(const CopiedKeys& keys, Level level,
                          Attempt* attempt);
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_REPLAY_H_

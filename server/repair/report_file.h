@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_REPORT_FILE_H_
-#define STRATA_SERVER_REPAIR_REPORT_FILE_H_
+#pragma once
 
 #include <nlohmann/json_fwd.hpp>
 #include <string>
@@ -20,5 +19,3 @@ nlohmann::ordered_json WholeReport(const std::string& directory,
 void SaveReport(Env* env, const std::string& directory, RepairReport* report);
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_REPORT_FILE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_REQUESTS_H_
-#define STRATA_SERVER_REPAIR_REQUESTS_H_
+#pragma once
 
 #include <optional>
 #include <vector>
@@ -46,5 +45,3 @@ Status ForEachRequest(const DamagedLog& log, LogIndex after,
                       const VisitRequest& visit);
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_REQUESTS_H_

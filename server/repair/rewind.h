@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_REWIND_H_
-#define STRATA_SERVER_REPAIR_REWIND_H_
+#pragma once
 
 #include <deque>
 #include <optional>
@@ -54,5 +53,3 @@ class RewoundRows {
 };
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_REWIND_H_

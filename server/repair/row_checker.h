@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_ROW_CHECKER_H_
-#define STRATA_SERVER_REPAIR_ROW_CHECKER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -54,5 +53,3 @@ class RowChecker {
 };
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_ROW_CHECKER_H_

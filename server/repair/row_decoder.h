@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_ROW_DECODER_H_
-#define STRATA_SERVER_REPAIR_ROW_DECODER_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -47,5 +46,3 @@ class RowDecoder {
 };
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_ROW_DECODER_H_

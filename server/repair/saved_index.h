@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_SAVED_INDEX_H_
-#define STRATA_SERVER_REPAIR_SAVED_INDEX_H_
+#pragma once
 
 #include <functional>
 #include <optional>
@@ -53,5 +52,3 @@ class SavedIndex {
 };
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_SAVED_INDEX_H_

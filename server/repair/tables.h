@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPAIR_TABLES_H_
-#define STRATA_SERVER_REPAIR_TABLES_H_
+#pragma once
 
 #include <string_view>
 #include <utility>
@@ -37,5 +36,3 @@ StatusOr<ChangeRanges> FindLostDeadlines(Revision last, Attempt* attempt);
 Status SettleAuth(bool was_used, Attempt* attempt);
 
 }  // namespace strata::server::repair
-
-#endif  // STRATA_SERVER_REPAIR_TABLES_H_

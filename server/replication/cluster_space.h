@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_CLUSTER_SPACE_H_
-#define STRATA_SERVER_REPLICATION_CLUSTER_SPACE_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -110,5 +109,3 @@ class ClusterSpace final : public raft::SpacePolicy {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_CLUSTER_SPACE_H_

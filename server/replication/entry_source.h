@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_ENTRY_SOURCE_H_
-#define STRATA_SERVER_REPLICATION_ENTRY_SOURCE_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -86,5 +85,3 @@ class EntrySource {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_ENTRY_SOURCE_H_

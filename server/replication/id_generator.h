@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_ID_GENERATOR_H_
-#define STRATA_SERVER_REPLICATION_ID_GENERATOR_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -29,5 +28,3 @@ class IdGenerator {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_ID_GENERATOR_H_

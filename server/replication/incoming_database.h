@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_INCOMING_DATABASE_H_
-#define STRATA_SERVER_REPLICATION_INCOMING_DATABASE_H_
+#pragma once
 
 #include "base/env.h"
 #include "raft/shell/incoming_snapshot.h"
@@ -13,5 +12,3 @@ namespace strata::server {
 raft::IncomingOptions StoreDatabaseWith(Compression compression, Env* env);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_INCOMING_DATABASE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_LOCAL_REPLICATOR_H_
-#define STRATA_SERVER_REPLICATION_LOCAL_REPLICATOR_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -162,5 +161,3 @@ class LocalReplicator : public Replicator {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_LOCAL_REPLICATOR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_LOG_BEFORE_STORE_H_
-#define STRATA_SERVER_REPLICATION_LOG_BEFORE_STORE_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -22,5 +21,3 @@ inline std::function<Status()> LogBeforeStore(
 }
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_LOG_BEFORE_STORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_LOST_LOG_H_
-#define STRATA_SERVER_REPLICATION_LOST_LOG_H_
+#pragma once
 
 #include "base/status.h"
 #include "server/replication/replicator.h"
@@ -20,5 +19,3 @@ inline Status CheckLogNotLost(const ReplicatorStatus& status) {
 }
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_LOST_LOG_H_

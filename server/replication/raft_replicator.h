@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_RAFT_REPLICATOR_H_
-#define STRATA_SERVER_REPLICATION_RAFT_REPLICATOR_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -70,5 +69,3 @@ class RaftReplicator final : public Replicator {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_RAFT_REPLICATOR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_REPLICATOR_H_
-#define STRATA_SERVER_REPLICATION_REPLICATOR_H_
+#pragma once
 
 #include <algorithm>
 #include <cstdint>
@@ -215,5 +214,3 @@ class Replicator {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_REPLICATOR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_SPACE_DISK_RESERVE_H_
-#define STRATA_SERVER_SPACE_DISK_RESERVE_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -104,5 +103,3 @@ class DiskReserve final : public LogSpace {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_SPACE_DISK_RESERVE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_SPACE_DISK_SPACE_H_
-#define STRATA_SERVER_SPACE_DISK_SPACE_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -127,5 +126,3 @@ class DiskSpace : public std::enable_shared_from_this<DiskSpace> {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_SPACE_DISK_SPACE_H_

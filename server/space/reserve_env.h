@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_SPACE_RESERVE_ENV_H_
-#define STRATA_SERVER_SPACE_RESERVE_ENV_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -18,5 +17,3 @@ std::unique_ptr<Env> NewReserveEnv(Env* base, const std::string& directory,
                                    DiskReserve* reserve);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_SPACE_RESERVE_ENV_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_SPACE_SPACE_CLAIM_H_
-#define STRATA_SERVER_SPACE_SPACE_CLAIM_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -30,5 +29,3 @@ class SpaceClaim {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_SPACE_SPACE_CLAIM_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_SPACE_SPACE_COST_H_
-#define STRATA_SERVER_SPACE_SPACE_COST_H_
+#pragma once
 
 #include <cstdint>
 
@@ -31,5 +30,3 @@ constexpr int64_t CostOfBytes(uint64_t encoded_bytes) {
 constexpr int64_t BytesOfCost(int64_t cost) { return cost * 2 / 5; }
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_SPACE_SPACE_COST_H_

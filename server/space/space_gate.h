@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_SPACE_SPACE_GATE_H_
-#define STRATA_SERVER_SPACE_SPACE_GATE_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -129,5 +128,3 @@ class SpaceGate : public std::enable_shared_from_this<SpaceGate> {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_SPACE_SPACE_GATE_H_

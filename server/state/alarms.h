@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_ALARMS_H_
-#define STRATA_SERVER_STATE_ALARMS_H_
+#pragma once
 
 #include <atomic>
 #include <set>
@@ -69,5 +68,3 @@ class Alarms {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_ALARMS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_APPLIER_H_
-#define STRATA_SERVER_STATE_APPLIER_H_
+#pragma once
 
 #include <functional>
 
@@ -121,5 +120,3 @@ class Applier {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_APPLIER_H_

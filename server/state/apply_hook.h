@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_APPLY_HOOK_H_
-#define STRATA_SERVER_STATE_APPLY_HOOK_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -35,5 +34,3 @@ class ApplyHook {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_APPLY_HOOK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_APPLY_RESULT_H_
-#define STRATA_SERVER_STATE_APPLY_RESULT_H_
+#pragma once
 
 #include <variant>
 #include <vector>
@@ -40,5 +39,3 @@ using ApplyResult = std::variant<std::monostate, PutResult, DeleteRangeResult,
                                  AlarmResult, AuthResult, DeferredResult>;
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_APPLY_RESULT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_AUTO_COMPACTOR_H_
-#define STRATA_SERVER_STATE_AUTO_COMPACTOR_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -73,5 +72,3 @@ class AutoCompactor {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_AUTO_COMPACTOR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_CLUSTER_H_
-#define STRATA_SERVER_STATE_CLUSTER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -134,5 +133,3 @@ class Cluster {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_CLUSTER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_COMMAND_H_
-#define STRATA_SERVER_STATE_COMMAND_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -55,5 +54,3 @@ struct V2Put {
 StatusOr<V2Put> ParseV2Put(const etcdserverpb::Request& request);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_COMMAND_H_

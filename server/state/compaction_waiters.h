@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_COMPACTION_WAITERS_H_
-#define STRATA_SERVER_STATE_COMPACTION_WAITERS_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -31,5 +30,3 @@ class CompactionWaiters {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_COMPACTION_WAITERS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_CONVERT_H_
-#define STRATA_SERVER_STATE_CONVERT_H_
+#pragma once
 
 #include "engine/requests.h"
 #include "proto/rpc.pb.h"
@@ -22,5 +21,3 @@ void ToProto(const DeleteRangeRequest& request,
 void ToProto(const TxnRequest& request, etcdserverpb::TxnRequest* message);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_CONVERT_H_

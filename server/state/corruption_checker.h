@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_CORRUPTION_CHECKER_H_
-#define STRATA_SERVER_STATE_CORRUPTION_CHECKER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -64,5 +63,3 @@ class CorruptionChecker {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_CORRUPTION_CHECKER_H_

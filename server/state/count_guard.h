@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_COUNT_GUARD_H_
-#define STRATA_SERVER_STATE_COUNT_GUARD_H_
+#pragma once
 
 #include <cstdint>
 
@@ -42,5 +41,3 @@ StatusOr<TxnResult> AnswerProbe(const etcdserverpb::TxnRequest& probe,
                                 const engine::Store* expanding);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_COUNT_GUARD_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_ENTRY_OBSERVER_H_
-#define STRATA_SERVER_STATE_ENTRY_OBSERVER_H_
+#pragma once
 
 #include <cstdint>
 #include <string_view>
@@ -74,5 +73,3 @@ class EntryObserver {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_ENTRY_OBSERVER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_ENTRY_STAMP_H_
-#define STRATA_SERVER_STATE_ENTRY_STAMP_H_
+#pragma once
 
 #include <cstdint>
 #include <string_view>
@@ -49,5 +48,3 @@ inline engine::Stamp StampOf(const etcdserverpb::InternalRaftRequest& request) {
 }
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_ENTRY_STAMP_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_HISTORY_AGE_H_
-#define STRATA_SERVER_STATE_HISTORY_AGE_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -54,5 +53,3 @@ class HistoryAge {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_HISTORY_AGE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_LESSOR_H_
-#define STRATA_SERVER_STATE_LESSOR_H_
+#pragma once
 
 #include <algorithm>
 #include <cstdint>
@@ -184,5 +183,3 @@ class Lessor {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_LESSOR_H_

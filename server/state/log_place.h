@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_LOG_PLACE_H_
-#define STRATA_SERVER_STATE_LOG_PLACE_H_
+#pragma once
 
 #include <atomic>
 #include <optional>
@@ -60,5 +59,3 @@ class LastPlace {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_LOG_PLACE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_NEW_VOTER_H_
-#define STRATA_SERVER_STATE_NEW_VOTER_H_
+#pragma once
 
 #include <string>
 
@@ -30,5 +29,3 @@ std::string EncodeNewMember(const snapshot::MemberRecord& member,
 bool IsAmongOurs(const raft::ConfChange& change);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_NEW_VOTER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_PLAIN_WRITE_H_
-#define STRATA_SERVER_STATE_PLAIN_WRITE_H_
+#pragma once
 
 #include <cstdint>
 #include <span>
@@ -69,5 +68,3 @@ class PlainWrite {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_PLAIN_WRITE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_QUOTA_H_
-#define STRATA_SERVER_STATE_QUOTA_H_
+#pragma once
 
 #include <cstdint>
 
@@ -22,5 +21,3 @@ uint64_t QuotaCost(const etcdserverpb::InternalRaftRequest& request);
 bool HasOnlyNestedPuts(const etcdserverpb::InternalRaftRequest& request);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_QUOTA_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_REMOVED_H_
-#define STRATA_SERVER_STATE_REMOVED_H_
+#pragma once
 
 #include <string>
 #include <utility>
@@ -43,5 +42,3 @@ inline bool IsForeignHistory(const Status& status) {
 }
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_REMOVED_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATE_VALIDATE_H_
-#define STRATA_SERVER_STATE_VALIDATE_H_
+#pragma once
 
 #include <cstdint>
 
@@ -34,5 +33,3 @@ Status CheckTxn(const etcdserverpb::TxnRequest& request, int64_t max_ops);
 inline constexpr int kMaxTxnDepth = 48;
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATE_VALIDATE_H_

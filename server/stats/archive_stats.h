@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATS_ARCHIVE_STATS_H_
-#define STRATA_SERVER_STATS_ARCHIVE_STATS_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -41,5 +40,3 @@ struct ArchiveStats {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATS_ARCHIVE_STATS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATS_DESCRIBE_REQUEST_H_
-#define STRATA_SERVER_STATS_DESCRIBE_REQUEST_H_
+#pragma once
 
 #include <string>
 
@@ -14,5 +13,3 @@ std::string DescribeRequest(const etcdserverpb::InternalRaftRequest& request);
 std::string DescribeRange(const etcdserverpb::RangeRequest& request);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATS_DESCRIBE_REQUEST_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATS_NODE_STATS_H_
-#define STRATA_SERVER_STATS_NODE_STATS_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -82,5 +81,3 @@ struct NodeCounters : raft::ShellCounters {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATS_NODE_STATS_H_

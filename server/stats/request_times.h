@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATS_REQUEST_TIMES_H_
-#define STRATA_SERVER_STATS_REQUEST_TIMES_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -80,5 +79,3 @@ class RequestTimes {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATS_REQUEST_TIMES_H_

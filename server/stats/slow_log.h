@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATS_SLOW_LOG_H_
-#define STRATA_SERVER_STATS_SLOW_LOG_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -78,5 +77,3 @@ class SlowLog {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATS_SLOW_LOG_H_

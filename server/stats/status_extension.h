@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_STATS_STATUS_EXTENSION_H_
-#define STRATA_SERVER_STATS_STATUS_EXTENSION_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -70,5 +69,3 @@ struct StatusExtension {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_STATS_STATUS_EXTENSION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TENANTS_FIELDS_H_
-#define STRATA_SERVER_TENANTS_FIELDS_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -93,5 +92,3 @@ void Fields(auto& io, server::UsageReport& m) {
 }
 
 }  // namespace strata::wire
-
-#endif  // STRATA_SERVER_TENANTS_FIELDS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TENANTS_HISTORY_SAMPLE_H_
-#define STRATA_SERVER_TENANTS_HISTORY_SAMPLE_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -58,5 +57,3 @@ class HistorySample {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_TENANTS_HISTORY_SAMPLE_H_

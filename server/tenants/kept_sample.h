@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TENANTS_KEPT_SAMPLE_H_
-#define STRATA_SERVER_TENANTS_KEPT_SAMPLE_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -34,5 +33,3 @@ class KeptSample {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_TENANTS_KEPT_SAMPLE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TENANTS_LIMIT_H_
-#define STRATA_SERVER_TENANTS_LIMIT_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -57,5 +56,3 @@ struct LimitChange {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_TENANTS_LIMIT_H_

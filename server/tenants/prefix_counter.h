@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TENANTS_PREFIX_COUNTER_H_
-#define STRATA_SERVER_TENANTS_PREFIX_COUNTER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -97,5 +96,3 @@ class PrefixCounter {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_TENANTS_PREFIX_COUNTER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TENANTS_PREFIX_GATE_H_
-#define STRATA_SERVER_TENANTS_PREFIX_GATE_H_
+#pragma once
 
 #include <vector>
 
@@ -61,5 +60,3 @@ class PrefixGate {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_TENANTS_PREFIX_GATE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TENANTS_PREFIX_LEDGER_H_
-#define STRATA_SERVER_TENANTS_PREFIX_LEDGER_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -125,5 +124,3 @@ class PrefixLedger final : public engine::RowObserver {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_TENANTS_PREFIX_LEDGER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TENANTS_PREFIX_SCAN_H_
-#define STRATA_SERVER_TENANTS_PREFIX_SCAN_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -89,5 +88,3 @@ class PrefixScan {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_TENANTS_PREFIX_SCAN_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TENANTS_PREFIX_SURVEY_H_
-#define STRATA_SERVER_TENANTS_PREFIX_SURVEY_H_
+#pragma once
 
 #include <functional>
 #include <optional>
@@ -58,5 +57,3 @@ class PrefixSurvey {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_TENANTS_PREFIX_SURVEY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TENANTS_STORED_LIMITS_H_
-#define STRATA_SERVER_TENANTS_STORED_LIMITS_H_
+#pragma once
 
 #include "base/status.h"
 #include "engine/store/store.h"
@@ -28,5 +27,3 @@ StatusOr<Limits> ApplyLimitChange(
 StatusOr<Limits> ReadLimits(const engine::Store& store);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_TENANTS_STORED_LIMITS_H_

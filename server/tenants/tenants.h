@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TENANTS_TENANTS_H_
-#define STRATA_SERVER_TENANTS_TENANTS_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -85,5 +84,3 @@ class Tenants {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_TENANTS_TENANTS_H_

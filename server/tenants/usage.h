@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TENANTS_USAGE_H_
-#define STRATA_SERVER_TENANTS_USAGE_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -63,5 +62,3 @@ struct UsageReport {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_TENANTS_USAGE_H_

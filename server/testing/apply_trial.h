@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TESTING_APPLY_TRIAL_H_
-#define STRATA_SERVER_TESTING_APPLY_TRIAL_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -61,5 +60,3 @@ std::vector<raft::Entry> RandomEntries(const Chance& chance, size_t count);
 void RunApplyTrial(const Chance& chance, size_t entries);
 
 }  // namespace strata::testing
-
-#endif  // STRATA_SERVER_TESTING_APPLY_TRIAL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TESTING_FAKE_MEMBER_H_
-#define STRATA_SERVER_TESTING_FAKE_MEMBER_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -197,5 +196,3 @@ class FakeMember {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_TESTING_FAKE_MEMBER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TESTING_RANDOM_ENTRIES_H_
-#define STRATA_SERVER_TESTING_RANDOM_ENTRIES_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -26,5 +25,3 @@ raft::Entry RandomEntry(const Chance& chance);
 std::vector<const google::protobuf::FieldDescriptor*> RequestKinds();
 
 }  // namespace strata::testing
-
-#endif  // STRATA_SERVER_TESTING_RANDOM_ENTRIES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TESTING_REQUESTS_H_
-#define STRATA_SERVER_TESTING_REQUESTS_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -66,5 +65,3 @@ inline Request Alarm(etcdserverpb::AlarmType type, uint64_t member,
 }
 
 }  // namespace strata::requests
-
-#endif  // STRATA_SERVER_TESTING_REQUESTS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TESTING_SIM_NODE_H_
-#define STRATA_SERVER_TESTING_SIM_NODE_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -65,5 +64,3 @@ class SimNode {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_TESTING_SIM_NODE_H_

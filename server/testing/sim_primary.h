@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_TESTING_SIM_PRIMARY_H_
-#define STRATA_SERVER_TESTING_SIM_PRIMARY_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -94,5 +93,3 @@ class SimPrimary final : public EntrySource {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_TESTING_SIM_PRIMARY_H_

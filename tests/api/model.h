@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_API_MODEL_H_
-#define STRATA_TESTS_API_MODEL_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -60,5 +59,3 @@ class Model {
 };
 
 }  // namespace strata::api_test
-
-#endif  // STRATA_TESTS_API_MODEL_H_

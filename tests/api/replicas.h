@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_API_REPLICAS_H_
-#define STRATA_TESTS_API_REPLICAS_H_
+#pragma once
 
 #include <cstddef>
 #include <memory>
@@ -36,5 +35,3 @@ class Replicas {
 };
 
 }  // namespace strata::api_test
-
-#endif  // STRATA_TESTS_API_REPLICAS_H_

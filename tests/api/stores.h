@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_API_STORES_H_
-#define STRATA_TESTS_API_STORES_H_
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -168,5 +167,3 @@ class ApiTest : public testing::TestWithParam<Access> {
 };
 
 }  // namespace strata::api_test
-
-#endif  // STRATA_TESTS_API_STORES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_BINDINGS_C_CHECK_H_
-#define STRATA_TESTS_BINDINGS_C_CHECK_H_
+#pragma once
 
 #include "strata/c.h"
 #include "strata/c_history.h"
@@ -35,5 +34,3 @@ void run_history_tests(void);
 void run_member_tests(void);
 void run_misuse_tests(void);
 void run_recipe_tests(void);
-
-#endif  // STRATA_TESTS_BINDINGS_C_CHECK_H_

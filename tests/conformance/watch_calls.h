@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_CONFORMANCE_WATCH_CALLS_H_
-#define STRATA_TESTS_CONFORMANCE_WATCH_CALLS_H_
+#pragma once
 
 #include <grpcpp/grpcpp.h>
 
@@ -36,5 +35,3 @@ class WatchCalls {
 };
 
 }  // namespace strata::testing
-
-#endif  // STRATA_TESTS_CONFORMANCE_WATCH_CALLS_H_

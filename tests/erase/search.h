@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_ERASE_SEARCH_H_
-#define STRATA_TESTS_ERASE_SEARCH_H_
+#pragma once
 
 #include <set>
 #include <string>
@@ -33,5 +32,3 @@ class Search {
 };
 
 }  // namespace strata::erase_testing
-
-#endif  // STRATA_TESTS_ERASE_SEARCH_H_

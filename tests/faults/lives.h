@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_FAULTS_LIVES_H_
-#define STRATA_TESTS_FAULTS_LIVES_H_
+#pragma once
 
 #include <cstdint>
 #include <filesystem>
@@ -49,5 +48,3 @@ struct History {
 History LiveLives(const DirectoryKind& kind, uint64_t seed);
 
 }  // namespace strata::faults
-
-#endif  // STRATA_TESTS_FAULTS_LIVES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_FAULTS_PROGRAM_H_
-#define STRATA_TESTS_FAULTS_PROGRAM_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -81,5 +80,3 @@ inline std::vector<Reading> ReadingsOfScan(
 }
 
 }  // namespace strata::faults
-
-#endif  // STRATA_TESTS_FAULTS_PROGRAM_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_FAULTS_TRIAL_H_
-#define STRATA_TESTS_FAULTS_TRIAL_H_
+#pragma once
 
 #include <optional>
 #include <span>
@@ -40,5 +39,3 @@ std::vector<Outcome> RunTrials(
     std::span<const std::optional<FileFault>> faults);
 
 }  // namespace strata::faults
-
-#endif  // STRATA_TESTS_FAULTS_TRIAL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_FAULTS_WORKLOAD_H_
-#define STRATA_TESTS_FAULTS_WORKLOAD_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -62,5 +61,3 @@ class Workload {
 };
 
 }  // namespace strata::faults
-
-#endif  // STRATA_TESTS_FAULTS_WORKLOAD_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_FUZZ_CHECKS_H_
-#define STRATA_TESTS_FUZZ_CHECKS_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -60,5 +59,3 @@ void CheckRoundTrip(std::string_view bytes) {
 }
 
 }  // namespace strata::fuzz
-
-#endif  // STRATA_TESTS_FUZZ_CHECKS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_FUZZ_DAMAGED_STORE_H_
-#define STRATA_TESTS_FUZZ_DAMAGED_STORE_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -31,5 +30,3 @@ DamagedStore MakeDamagedStore(Input input);
 std::vector<std::string> DamagedStoreSamples();
 
 }  // namespace strata::fuzz
-
-#endif  // STRATA_TESTS_FUZZ_DAMAGED_STORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_FUZZ_ECHO_PORT_H_
-#define STRATA_TESTS_FUZZ_ECHO_PORT_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -16,5 +15,3 @@ namespace strata::fuzz {
 std::string TalkToEchoPort(const std::vector<std::string_view>& pieces);
 
 }  // namespace strata::fuzz
-
-#endif  // STRATA_TESTS_FUZZ_ECHO_PORT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_FUZZ_INPUT_H_
-#define STRATA_TESTS_FUZZ_INPUT_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -93,5 +92,3 @@ inline void Damage(Input* input, size_t block, std::string* file) {
 }
 
 }  // namespace strata::fuzz
-
-#endif  // STRATA_TESTS_FUZZ_INPUT_H_

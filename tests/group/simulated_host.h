@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_GROUP_SIMULATED_HOST_H_
-#define STRATA_TESTS_GROUP_SIMULATED_HOST_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -104,5 +103,3 @@ class GroupHost {
 };
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_GROUP_SIMULATED_HOST_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_HARNESS_EVENTUALLY_H_
-#define STRATA_TESTS_HARNESS_EVENTUALLY_H_
+#pragma once
 
 #include <chrono>
 #include <functional>
@@ -19,5 +18,3 @@ inline bool Eventually(const std::function<bool()>& condition,
 }
 
 }  // namespace strata
-
-#endif  // STRATA_TESTS_HARNESS_EVENTUALLY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_HARNESS_MEMORY_LOG_H_
-#define STRATA_TESTS_HARNESS_MEMORY_LOG_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -111,5 +110,3 @@ class MemoryReplication final : public Replication {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_TESTS_HARNESS_MEMORY_LOG_H_

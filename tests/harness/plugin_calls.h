@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_HARNESS_PLUGIN_CALLS_H_
-#define STRATA_TESTS_HARNESS_PLUGIN_CALLS_H_
+#pragma once
 
 #include <gmock/gmock.h>
 
@@ -46,5 +45,3 @@ inline Status Store(const Plugin& log, uint64_t index, std::string_view bytes) {
 inline Status Discard(std::string_view) { return Status::Ok(); }
 
 }  // namespace strata
-
-#endif  // STRATA_TESTS_HARNESS_PLUGIN_CALLS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_HARNESS_POSTGRES_SERVER_H_
-#define STRATA_TESTS_HARNESS_POSTGRES_SERVER_H_
+#pragma once
 
 #include <sys/types.h>
 
@@ -39,5 +38,3 @@ class PostgresServer {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_TESTS_HARNESS_POSTGRES_SERVER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_HISTORY_HISTORY_H_
-#define STRATA_TESTS_HISTORY_HISTORY_H_
+#pragma once
 
 #include <cstdint>
 #include <istream>
@@ -82,5 +81,3 @@ class History {
 };
 
 }  // namespace strata::testing
-
-#endif  // STRATA_TESTS_HISTORY_HISTORY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_HISTORY_TRUTH_H_
-#define STRATA_TESTS_HISTORY_TRUTH_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -110,5 +109,3 @@ class Truth {
 };
 
 }  // namespace strata::testing
-
-#endif  // STRATA_TESTS_HISTORY_TRUTH_H_

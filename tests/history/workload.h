@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_HISTORY_WORKLOAD_H_
-#define STRATA_TESTS_HISTORY_WORKLOAD_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -56,5 +55,3 @@ Status KeepLease(Db* db, int64_t ttl_seconds,
                  const std::atomic<bool>& stopping);
 
 }  // namespace strata::testing
-
-#endif  // STRATA_TESTS_HISTORY_WORKLOAD_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_HOST_FAULTS_H_
-#define STRATA_TESTS_HOST_FAULTS_H_
+#pragma once
 
 #include <cstdint>
 
@@ -28,5 +27,3 @@ void BeginShortage(const Fault& fault);
 int64_t EndShortage();
 
 }  // namespace strata::host_test
-
-#endif  // STRATA_TESTS_HOST_FAULTS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_HOST_PROCESS_H_
-#define STRATA_TESTS_HOST_PROCESS_H_
+#pragma once
 
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -53,5 +52,3 @@ inline MemberOptions MemberOf(pid_t process) {
 }
 
 }  // namespace strata::host_test
-
-#endif  // STRATA_TESTS_HOST_PROCESS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_MEMBER_CLUSTER_H_
-#define STRATA_TESTS_MEMBER_CLUSTER_H_
+#pragma once
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -62,5 +61,3 @@ class ClusterTest : public testing::Test {
 };
 
 }  // namespace strata::member_test
-
-#endif  // STRATA_TESTS_MEMBER_CLUSTER_H_

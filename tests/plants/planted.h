@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_PLANTS_PLANTED_H_
-#define STRATA_TESTS_PLANTS_PLANTED_H_
+#pragma once
 
 #include <initializer_list>
 #include <string_view>
@@ -40,5 +39,3 @@ struct Linked {
 };
 
 }  // namespace strata::planted
-
-#endif  // STRATA_TESTS_PLANTS_PLANTED_H_

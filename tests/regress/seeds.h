@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_REGRESS_SEEDS_H_
-#define STRATA_TESTS_REGRESS_SEEDS_H_
+#pragma once
 
 #include <cstdint>
 
@@ -44,5 +43,3 @@ inline constexpr SimSeed kSimSeeds[] = {
 };
 
 }  // namespace strata::regress
-
-#endif  // STRATA_TESTS_REGRESS_SEEDS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SHARED_LOG_FIXTURE_H_
-#define STRATA_TESTS_SHARED_LOG_FIXTURE_H_
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -94,5 +93,3 @@ class SharedLogTest : public testing::Test {
 };
 
 }  // namespace strata
-
-#endif  // STRATA_TESTS_SHARED_LOG_FIXTURE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_CLIENT_NETWORK_H_
-#define STRATA_TESTS_SIM_CLIENT_NETWORK_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -74,5 +73,3 @@ class ClientNetwork {
 };
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_CLIENT_NETWORK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_CLUSTER_H_
-#define STRATA_TESTS_SIM_CLUSTER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -89,5 +88,3 @@ std::optional<std::string> ReadHere(Member* member, std::string_view key);
 void FlipValue(Member* member, const std::string& value);
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_CLUSTER_H_

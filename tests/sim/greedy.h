@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_GREEDY_H_
-#define STRATA_TESTS_SIM_GREEDY_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -60,5 +59,3 @@ class GreedyClients {
 };
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_GREEDY_H_

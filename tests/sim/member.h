@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_MEMBER_H_
-#define STRATA_TESTS_SIM_MEMBER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -191,5 +190,3 @@ class Member {
 };
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_MEMBER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_MEMBER_LOOP_H_
-#define STRATA_TESTS_SIM_MEMBER_LOOP_H_
+#pragma once
 
 #include <algorithm>
 #include <deque>
@@ -82,5 +81,3 @@ class MemberLoop final : public Loop {
 };
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_MEMBER_LOOP_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_MEMBERS_FIXTURE_H_
-#define STRATA_TESTS_SIM_MEMBERS_FIXTURE_H_
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -66,5 +65,3 @@ class MembersTest : public ::testing::Test {
 };
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_MEMBERS_FIXTURE_H_

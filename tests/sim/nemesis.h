@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_NEMESIS_H_
-#define STRATA_TESTS_SIM_NEMESIS_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -193,5 +192,3 @@ class Nemesis {
 };
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_NEMESIS_H_

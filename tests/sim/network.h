@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_NETWORK_H_
-#define STRATA_TESTS_SIM_NETWORK_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -160,5 +159,3 @@ class Network {
 };
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_NETWORK_H_

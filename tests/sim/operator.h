@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_OPERATOR_H_
-#define STRATA_TESTS_SIM_OPERATOR_H_
+#pragma once
 
 #include "tests/sim/simulation.h"
 
@@ -12,5 +11,3 @@ namespace strata::sim {
 Outcome SimulateOperator(const SimulationOptions& options);
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_OPERATOR_H_

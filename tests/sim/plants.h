@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_PLANTS_H_
-#define STRATA_TESTS_SIM_PLANTS_H_
+#pragma once
 
 #include <string_view>
 #include <vector>
@@ -15,5 +14,3 @@ std::vector<planted::Mistake> Plants();
 std::string_view FindPlant(std::string_view text);
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_PLANTS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_PROMISES_H_
-#define STRATA_TESTS_SIM_PROMISES_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -43,5 +42,3 @@ class Promises {
 };
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_PROMISES_H_

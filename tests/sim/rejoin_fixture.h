@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_REJOIN_FIXTURE_H_
-#define STRATA_TESTS_SIM_REJOIN_FIXTURE_H_
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -105,5 +104,3 @@ class RejoinTest : public ::testing::Test {
 };
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_REJOIN_FIXTURE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_SIMULATION_H_
-#define STRATA_TESTS_SIM_SIMULATION_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -51,5 +50,3 @@ struct Outcome {
 Outcome Simulate(const SimulationOptions& options);
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_SIMULATION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_SITE_H_
-#define STRATA_TESTS_SIM_SITE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -80,5 +79,3 @@ class Site {
 };
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_SITE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_STOPPED_DISK_H_
-#define STRATA_TESTS_SIM_STOPPED_DISK_H_
+#pragma once
 
 #include <span>
 #include <string>
@@ -28,5 +27,3 @@ void WriteFiles(Env* env, const DirectoryImage& image);
 std::string ValueLikeALog(const DirectoryImage& image, Random* random);
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_STOPPED_DISK_H_

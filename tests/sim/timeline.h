@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_TIMELINE_H_
-#define STRATA_TESTS_SIM_TIMELINE_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -60,5 +59,3 @@ class Timeline {
 };
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_TIMELINE_H_

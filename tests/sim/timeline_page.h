@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_TIMELINE_PAGE_H_
-#define STRATA_TESTS_SIM_TIMELINE_PAGE_H_
+#pragma once
 
 #include <string_view>
 
@@ -162,5 +161,3 @@ document.body.dataset.drawn = pointed.length;
 )page";
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_TIMELINE_PAGE_H_

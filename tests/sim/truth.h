@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_TRUTH_H_
-#define STRATA_TESTS_SIM_TRUTH_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -33,5 +32,3 @@ class Truth : public testing::Truth {
 };
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_TRUTH_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_URL_NETWORK_H_
-#define STRATA_TESTS_SIM_URL_NETWORK_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -59,5 +58,3 @@ class UrlNetwork {
 };
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_URL_NETWORK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_SIM_WORKLOAD_H_
-#define STRATA_TESTS_SIM_WORKLOAD_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -153,5 +152,3 @@ class Workload {
 };
 
 }  // namespace strata::sim
-
-#endif  // STRATA_TESTS_SIM_WORKLOAD_H_

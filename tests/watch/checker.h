@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_WATCH_CHECKER_H_
-#define STRATA_TESTS_WATCH_CHECKER_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -113,5 +112,3 @@ std::vector<Violation> CheckWatch(const WatchTruth& truth, const WatchLog& log,
                                   int64_t until);
 
 }  // namespace strata::testing
-
-#endif  // STRATA_TESTS_WATCH_CHECKER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_WHOLE_ENDINGS_H_
-#define STRATA_TESTS_WHOLE_ENDINGS_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -67,5 +66,3 @@ std::string RunUtl(Run* run, Env* env,
                    const std::string& input = "");
 
 }  // namespace strata::whole
-
-#endif  // STRATA_TESTS_WHOLE_ENDINGS_H_

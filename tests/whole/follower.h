@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_WHOLE_FOLLOWER_H_
-#define STRATA_TESTS_WHOLE_FOLLOWER_H_
+#pragma once
 
 #include <chrono>
 #include <functional>
@@ -80,5 +79,3 @@ std::vector<Revision> Follow(const Scene& scene, const Intent& intent = {});
 void FollowPurge(const Scene& scene, const std::vector<Selection>& purged);
 
 }  // namespace strata::whole
-
-#endif  // STRATA_TESTS_WHOLE_FOLLOWER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_WHOLE_PROCESS_SITE_H_
-#define STRATA_TESTS_WHOLE_PROCESS_SITE_H_
+#pragma once
 
 #include <array>
 #include <functional>
@@ -119,5 +118,3 @@ class ProcessSite : public Site {
 };
 
 }  // namespace strata::whole
-
-#endif  // STRATA_TESTS_WHOLE_PROCESS_SITE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_WHOLE_READER_H_
-#define STRATA_TESTS_WHOLE_READER_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -98,5 +97,3 @@ class Reader {
 };
 
 }  // namespace strata::whole
-
-#endif  // STRATA_TESTS_WHOLE_READER_H_

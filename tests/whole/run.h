@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_WHOLE_RUN_H_
-#define STRATA_TESTS_WHOLE_RUN_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -78,5 +77,3 @@ class Run {
 };
 
 }  // namespace strata::whole
-
-#endif  // STRATA_TESTS_WHOLE_RUN_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_WHOLE_SEEDS_H_
-#define STRATA_TESTS_WHOLE_SEEDS_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -23,5 +22,3 @@ int RunSeeds(int argc, char** argv,
              const std::map<std::string, SiteKind>& sites);
 
 }  // namespace strata::whole
-
-#endif  // STRATA_TESTS_WHOLE_SEEDS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_WHOLE_SIM_HOST_H_
-#define STRATA_TESTS_WHOLE_SIM_HOST_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -39,5 +38,3 @@ bool RunOnSimHost(SimWorld* world, const SimHostOptions& options,
 void SetHostClockOffset(Duration offset);
 
 }  // namespace strata::whole
-
-#endif  // STRATA_TESTS_WHOLE_SIM_HOST_H_

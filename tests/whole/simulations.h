@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_WHOLE_SIMULATIONS_H_
-#define STRATA_TESTS_WHOLE_SIMULATIONS_H_
+#pragma once
 
 #include "tests/whole/run.h"
 
@@ -21,5 +20,3 @@ void SimulateCluster(Run* run);
 Duration DrawClockError(Run* run);
 
 }  // namespace strata::whole
-
-#endif  // STRATA_TESTS_WHOLE_SIMULATIONS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_WHOLE_SITE_H_
-#define STRATA_TESTS_WHOLE_SITE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -82,5 +81,3 @@ Status AddUsers(Client* client);
 bool FolderHas(Env* env, const std::string& path, std::string_view bytes);
 
 }  // namespace strata::whole
-
-#endif  // STRATA_TESTS_WHOLE_SITE_H_

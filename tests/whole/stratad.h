@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_WHOLE_STRATAD_H_
-#define STRATA_TESTS_WHOLE_STRATAD_H_
+#pragma once
 
 #include <sys/types.h>
 
@@ -61,5 +60,3 @@ class Stratad {
 };
 
 }  // namespace strata::whole
-
-#endif  // STRATA_TESTS_WHOLE_STRATAD_H_

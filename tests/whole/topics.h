@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_WHOLE_TOPICS_H_
-#define STRATA_TESTS_WHOLE_TOPICS_H_
+#pragma once
 
 #include <array>
 #include <bitset>
@@ -85,5 +84,3 @@ class Reach {
 };
 
 }  // namespace strata::whole
-
-#endif  // STRATA_TESTS_WHOLE_TOPICS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_WHOLE_TRUTH_H_
-#define STRATA_TESTS_WHOLE_TRUTH_H_
+#pragma once
 
 #include <algorithm>
 #include <array>
@@ -223,5 +222,3 @@ class Truth {
 };
 
 }  // namespace strata::whole
-
-#endif  // STRATA_TESTS_WHOLE_TRUTH_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_TESTS_WHOLE_WORKLOAD_H_
-#define STRATA_TESTS_WHOLE_WORKLOAD_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -140,5 +139,3 @@ class Workload {
 };
 
 }  // namespace strata::whole
-
-#endif  // STRATA_TESTS_WHOLE_WORKLOAD_H_

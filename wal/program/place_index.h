@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_PROGRAM_PLACE_INDEX_H_
-#define STRATA_WAL_PROGRAM_PLACE_INDEX_H_
+#pragma once
 
 #include <algorithm>
 #include <cstddef>
@@ -62,5 +61,3 @@ class PlaceIndex {
 };
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_PROGRAM_PLACE_INDEX_H_

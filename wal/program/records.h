@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_PROGRAM_RECORDS_H_
-#define STRATA_WAL_PROGRAM_RECORDS_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -73,5 +72,3 @@ struct ProgramImage {
 StatusOr<ProgramImage> ReadProgramLog(const LogFiles& files);
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_PROGRAM_RECORDS_H_

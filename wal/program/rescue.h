@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_PROGRAM_RESCUE_H_
-#define STRATA_WAL_PROGRAM_RESCUE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -42,5 +41,3 @@ StatusOr<RescueReport> RescueProgramLog(
     const std::function<void(uint64_t done, uint64_t total)>& progress);
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_PROGRAM_RESCUE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_WAL_PROGRAM_SPACE_H_
-#define STRATA_WAL_PROGRAM_SPACE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -59,5 +58,3 @@ class ProgramSpace final : public LogSpace {
 };
 
 }  // namespace strata::wal
-
-#endif  // STRATA_WAL_PROGRAM_SPACE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_RESTORE_TESTING_SOURCE_H_
-#define STRATA_ARCHIVE_RESTORE_TESTING_SOURCE_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -73,5 +72,3 @@ class TestSource {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_RESTORE_TESTING_SOURCE_H_

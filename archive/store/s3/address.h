@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_S3_ADDRESS_H_
-#define STRATA_ARCHIVE_STORE_S3_ADDRESS_H_
+#pragma once
 
 #include <string>
 
@@ -32,5 +31,3 @@ StatusOr<Address> AddressOf(const std::string& bucket, const S3Options& options,
                             const Variables& variables);
 
 }  // namespace strata::archive::s3
-
-#endif  // STRATA_ARCHIVE_STORE_S3_ADDRESS_H_

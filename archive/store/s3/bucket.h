@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_S3_BUCKET_H_
-#define STRATA_ARCHIVE_STORE_S3_BUCKET_H_
+#pragma once
 
 #include <atomic>
 #include <chrono>
@@ -108,5 +107,3 @@ class Bucket {
 };
 
 }  // namespace strata::archive::s3
-
-#endif  // STRATA_ARCHIVE_STORE_S3_BUCKET_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_S3_CREDENTIAL_SOURCE_H_
-#define STRATA_ARCHIVE_STORE_S3_CREDENTIAL_SOURCE_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -42,5 +41,3 @@ class CredentialSource {
 };
 
 }  // namespace strata::archive::s3
-
-#endif  // STRATA_ARCHIVE_STORE_S3_CREDENTIAL_SOURCE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_S3_CREDENTIALS_H_
-#define STRATA_ARCHIVE_STORE_S3_CREDENTIALS_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -28,5 +27,3 @@ StatusOr<Credentials> CredentialsOf(const Variables& variables);
 bool IsVisibleAscii(std::string_view text);
 
 }  // namespace strata::archive::s3
-
-#endif  // STRATA_ARCHIVE_STORE_S3_CREDENTIALS_H_

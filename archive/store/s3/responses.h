@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_S3_RESPONSES_H_
-#define STRATA_ARCHIVE_STORE_S3_RESPONSES_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -59,5 +58,3 @@ Status ExplainFailure(const rpc::HttpResponse& response,
                       const RequestContext& context);
 
 }  // namespace strata::archive::s3
-
-#endif  // STRATA_ARCHIVE_STORE_S3_RESPONSES_H_

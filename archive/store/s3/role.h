@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_S3_ROLE_H_
-#define STRATA_ARCHIVE_STORE_S3_ROLE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -54,5 +53,3 @@ StatusOr<Session> AssumeRole(const Role& role, Env* env,
                              const Transport& transport);
 
 }  // namespace strata::archive::s3
-
-#endif  // STRATA_ARCHIVE_STORE_S3_ROLE_H_

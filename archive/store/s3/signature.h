@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_S3_SIGNATURE_H_
-#define STRATA_ARCHIVE_STORE_S3_SIGNATURE_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -43,5 +42,3 @@ SignedRequest Sign(const UnsignedRequest& request,
                    int64_t wall_now);
 
 }  // namespace strata::archive::s3
-
-#endif  // STRATA_ARCHIVE_STORE_S3_SIGNATURE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_S3_UPLOAD_HEADERS_H_
-#define STRATA_ARCHIVE_STORE_S3_UPLOAD_HEADERS_H_
+#pragma once
 
 #include <string_view>
 
@@ -16,5 +15,3 @@ StatusOr<Headers> EncryptionHeaders(const S3Options& options);
 Headers::value_type ChecksumHeader(std::string_view body);
 
 }  // namespace strata::archive::s3
-
-#endif  // STRATA_ARCHIVE_STORE_S3_UPLOAD_HEADERS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_S3_VARIABLES_H_
-#define STRATA_ARCHIVE_STORE_S3_VARIABLES_H_
+#pragma once
 
 #include <initializer_list>
 #include <map>
@@ -28,5 +27,3 @@ inline std::string FirstSet(const std::string& option,
 }
 
 }  // namespace strata::archive::s3
-
-#endif  // STRATA_ARCHIVE_STORE_S3_VARIABLES_H_

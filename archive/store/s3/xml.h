@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_S3_XML_H_
-#define STRATA_ARCHIVE_STORE_S3_XML_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -19,5 +18,3 @@ std::optional<std::string_view> TakeElement(std::string_view* xml,
 std::string ElementText(std::string_view xml, std::string_view name);
 
 }  // namespace strata::archive::s3
-
-#endif  // STRATA_ARCHIVE_STORE_S3_XML_H_

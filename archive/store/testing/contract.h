@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_TESTING_CONTRACT_H_
-#define STRATA_ARCHIVE_STORE_TESTING_CONTRACT_H_
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -30,5 +29,3 @@ std::vector<std::string> ListNames(ObjectStore* store,
                                    size_t limit = SIZE_MAX);
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_STORE_TESTING_CONTRACT_H_

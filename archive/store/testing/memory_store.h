@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_STORE_TESTING_MEMORY_STORE_H_
-#define STRATA_ARCHIVE_STORE_TESTING_MEMORY_STORE_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -65,5 +64,3 @@ class MemoryBucket {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_STORE_TESTING_MEMORY_STORE_H_

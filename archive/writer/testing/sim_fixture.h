@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_TESTING_SIM_FIXTURE_H_
-#define STRATA_ARCHIVE_WRITER_TESTING_SIM_FIXTURE_H_
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -118,5 +117,3 @@ class ArchiveSim {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_TESTING_SIM_FIXTURE_H_

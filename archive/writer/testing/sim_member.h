@@ -1,5 +1,4 @@
-#ifndef STRATA_ARCHIVE_WRITER_TESTING_SIM_MEMBER_H_
-#define STRATA_ARCHIVE_WRITER_TESTING_SIM_MEMBER_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -112,5 +111,3 @@ class SimMember final : public Source {
 };
 
 }  // namespace strata::archive
-
-#endif  // STRATA_ARCHIVE_WRITER_TESTING_SIM_MEMBER_H_

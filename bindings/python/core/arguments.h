@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_PYTHON_CORE_ARGUMENTS_H_
-#define STRATA_BINDINGS_PYTHON_CORE_ARGUMENTS_H_
+#pragma once
 
 #include <cstdint>
 #include <span>
@@ -48,5 +47,3 @@ bool ToLease(const Module& module, PyObject* value, int64_t* lease);
 bool ToTtl(const Module& module, PyObject* value, int64_t* ttl_ms);
 
 }  // namespace strata::python
-
-#endif  // STRATA_BINDINGS_PYTHON_CORE_ARGUMENTS_H_

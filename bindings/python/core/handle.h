@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_PYTHON_CORE_HANDLE_H_
-#define STRATA_BINDINGS_PYTHON_CORE_HANDLE_H_
+#pragma once
 
 #include "bindings/python/core/module.h"
 #include "bindings/python/core/records.h"
@@ -58,5 +57,3 @@ extern PyType_Spec batch_spec;
 extern PyType_Spec iterator_spec;
 
 }  // namespace strata::python
-
-#endif  // STRATA_BINDINGS_PYTHON_CORE_HANDLE_H_

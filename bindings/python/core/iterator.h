@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_PYTHON_CORE_ITERATOR_H_
-#define STRATA_BINDINGS_PYTHON_CORE_ITERATOR_H_
+#pragma once
 
 #include <type_traits>
 
@@ -65,5 +64,3 @@ PyObject* NewIterator(PyObject* self, PyObject* const* args, Py_ssize_t count,
 }
 
 }  // namespace strata::python
-
-#endif  // STRATA_BINDINGS_PYTHON_CORE_ITERATOR_H_

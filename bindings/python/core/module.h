@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_PYTHON_CORE_MODULE_H_
-#define STRATA_BINDINGS_PYTHON_CORE_MODULE_H_
+#pragma once
 
 // The stable ABI of CPython 3.10, which all later versions load.
 #define Py_LIMITED_API 0x030A0000
@@ -86,5 +85,3 @@ PyCFunction AsMethod(Function* function) {
 }
 
 }  // namespace strata::python
-
-#endif  // STRATA_BINDINGS_PYTHON_CORE_MODULE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_PYTHON_CORE_RECORDS_H_
-#define STRATA_BINDINGS_PYTHON_CORE_RECORDS_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -39,5 +38,3 @@ class RecordPool {
 };
 
 }  // namespace strata::python
-
-#endif  // STRATA_BINDINGS_PYTHON_CORE_RECORDS_H_

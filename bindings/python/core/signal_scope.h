@@ -1,5 +1,4 @@
-#ifndef STRATA_BINDINGS_PYTHON_CORE_SIGNAL_SCOPE_H_
-#define STRATA_BINDINGS_PYTHON_CORE_SIGNAL_SCOPE_H_
+#pragma once
 
 #include "bindings/python/core/module.h"
 
@@ -38,5 +37,3 @@ class SignalScope {
 };
 
 }  // namespace strata::python
-
-#endif  // STRATA_BINDINGS_PYTHON_CORE_SIGNAL_SCOPE_H_

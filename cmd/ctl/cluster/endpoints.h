@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_CLUSTER_ENDPOINTS_H_
-#define STRATA_CMD_CTL_CLUSTER_ENDPOINTS_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -16,5 +15,3 @@ void AddClusterFlag(bool* all, Flags* flags);
 StatusOr<std::vector<std::string>> Endpoints(Context& context, bool all);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_CLUSTER_ENDPOINTS_H_

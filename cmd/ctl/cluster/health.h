@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_CLUSTER_HEALTH_H_
-#define STRATA_CMD_CTL_CLUSTER_HEALTH_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -15,5 +14,3 @@ StatusOr<std::vector<EndpointHealth>> CheckHealth(
     Context& context, const std::vector<std::string>& endpoints);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_CLUSTER_HEALTH_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_CLUSTER_LIMIT_NAMES_H_
-#define STRATA_CMD_CTL_CLUSTER_LIMIT_NAMES_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -15,5 +14,3 @@ std::string DoubtAboutPrefix(std::string_view prefix);
 std::string DoubtAboutCaller(Context& context, std::string_view caller);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_CLUSTER_LIMIT_NAMES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_CLUSTER_MEMBER_NAMES_H_
-#define STRATA_CMD_CTL_CLUSTER_MEMBER_NAMES_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -25,5 +24,3 @@ line::Outcome ResolveMember(Context& context, const std::string& word,
                             uint64_t* id);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_CLUSTER_MEMBER_NAMES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_CLUSTER_SURVEY_H_
-#define STRATA_CMD_CTL_CLUSTER_SURVEY_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -64,5 +63,3 @@ StatusOr<bool> WantsJson(const Context& context);
 void AddMemberFields(const etcdserverpb::Member& member, JsonWriter* json);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_CLUSTER_SURVEY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_CLUSTER_SURVIVORS_H_
-#define STRATA_CMD_CTL_CLUSTER_SURVIVORS_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -28,5 +27,3 @@ void ReportLostQuorum(Context& context,
                       const std::vector<std::string>& endpoints);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_CLUSTER_SURVIVORS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_CLUSTER_TENANT_OUTPUT_H_
-#define STRATA_CMD_CTL_CLUSTER_TENANT_OUTPUT_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -39,5 +38,3 @@ void AddLimitJson(const server::PrefixLimit& limit, JsonWriter* json);
 void AddLimitJson(const server::CallerLimits& limit, JsonWriter* json);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_CLUSTER_TENANT_OUTPUT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_CONCURRENCY_SESSION_H_
-#define STRATA_CMD_CTL_CONCURRENCY_SESSION_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -89,5 +88,3 @@ class Session {
 };
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_CONCURRENCY_SESSION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_KEYS_HINTS_H_
-#define STRATA_CMD_CTL_KEYS_HINTS_H_
+#pragma once
 
 #include "cmd/ctl/command.h"
 
@@ -20,5 +19,3 @@ inline Db* DbForHints(Context& context) {
 }
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_KEYS_HINTS_H_

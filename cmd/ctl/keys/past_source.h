@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_KEYS_PAST_SOURCE_H_
-#define STRATA_CMD_CTL_KEYS_PAST_SOURCE_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -31,5 +30,3 @@ class PastSource {
 };
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_KEYS_PAST_SOURCE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_KEYS_REQUESTS_H_
-#define STRATA_CMD_CTL_KEYS_REQUESTS_H_
+#pragma once
 
 #include <cstdint>
 #include <istream>
@@ -84,5 +83,3 @@ void SetFromKey(const std::string& key, Request* request) {
 }
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_KEYS_REQUESTS_H_

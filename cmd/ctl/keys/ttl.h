@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_KEYS_TTL_H_
-#define STRATA_CMD_CTL_KEYS_TTL_H_
+#pragma once
 
 #include "base/status.h"
 #include "cmd/ctl/command.h"
@@ -16,5 +15,3 @@ StatusOr<etcdserverpb::TxnResponse> CallTxn(
     Context& context, const etcdserverpb::TxnRequest& request);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_KEYS_TTL_H_

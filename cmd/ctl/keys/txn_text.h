@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_KEYS_TXN_TEXT_H_
-#define STRATA_CMD_CTL_KEYS_TXN_TEXT_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -29,5 +28,3 @@ line::Outcome ParseOperation(const std::string& line,
                              etcdserverpb::RequestOp* op);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_KEYS_TXN_TEXT_H_

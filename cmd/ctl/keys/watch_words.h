@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_KEYS_WATCH_WORDS_H_
-#define STRATA_CMD_CTL_KEYS_WATCH_WORDS_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -43,5 +42,3 @@ StatusOr<WatchWords> ReadWatchWords(const WatchOptions& options,
                                     std::optional<size_t> before_dashes);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_KEYS_WATCH_WORDS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_LIVE_INBOX_H_
-#define STRATA_CMD_CTL_LIVE_INBOX_H_
+#pragma once
 
 #include <cstddef>
 #include <deque>
@@ -65,5 +64,3 @@ class Inbox {
 };
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_LIVE_INBOX_H_

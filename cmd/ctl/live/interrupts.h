@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_LIVE_INTERRUPTS_H_
-#define STRATA_CMD_CTL_LIVE_INTERRUPTS_H_
+#pragma once
 
 #include <functional>
 #include <thread>
@@ -23,5 +22,3 @@ class Interrupts {
 };
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_LIVE_INTERRUPTS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_LIVE_LOOP_BOUND_H_
-#define STRATA_CMD_CTL_LIVE_LOOP_BOUND_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -35,5 +34,3 @@ class LoopBound {
 };
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_LIVE_LOOP_BOUND_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_LIVE_PATIENCE_H_
-#define STRATA_CMD_CTL_LIVE_PATIENCE_H_
+#pragma once
 
 #include <algorithm>
 #include <chrono>
@@ -44,5 +43,3 @@ class Patience {
 };
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_LIVE_PATIENCE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_LIVE_PROCESS_H_
-#define STRATA_CMD_CTL_LIVE_PROCESS_H_
+#pragma once
 
 #include <stop_token>
 #include <string>
@@ -20,5 +19,3 @@ line::Outcome RunProgram(
     const std::stop_token& stop = {});
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_LIVE_PROCESS_H_

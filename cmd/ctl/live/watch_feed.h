@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_LIVE_WATCH_FEED_H_
-#define STRATA_CMD_CTL_LIVE_WATCH_FEED_H_
+#pragma once
 
 #include <functional>
 
@@ -29,5 +28,3 @@ class WatchFeed {
 };
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_LIVE_WATCH_FEED_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_OUTPUT_FORMATS_H_
-#define STRATA_CMD_CTL_OUTPUT_FORMATS_H_
+#pragma once
 
 #include <memory>
 
@@ -16,5 +15,3 @@ std::unique_ptr<Output> NewProtobufOutput(const OutputOptions& options);
 std::unique_ptr<Output> NewPlainOutput(const OutputOptions& options);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_OUTPUT_FORMATS_H_

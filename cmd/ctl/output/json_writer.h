@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_OUTPUT_JSON_WRITER_H_
-#define STRATA_CMD_CTL_OUTPUT_JSON_WRITER_H_
+#pragma once
 
 #include <concepts>
 #include <string>
@@ -44,5 +43,3 @@ class JsonWriter {
 };
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_OUTPUT_JSON_WRITER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_OUTPUT_MESSAGE_JSON_H_
-#define STRATA_CMD_CTL_OUTPUT_MESSAGE_JSON_H_
+#pragma once
 
 #include "cmd/ctl/output/json_writer.h"
 #include "cmd/ctl/output/output.h"
@@ -42,5 +41,3 @@ class MessageJson {
 };
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_OUTPUT_MESSAGE_JSON_H_

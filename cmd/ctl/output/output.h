@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_OUTPUT_OUTPUT_H_
-#define STRATA_CMD_CTL_OUTPUT_OUTPUT_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -220,5 +219,3 @@ class Output {
 };
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_OUTPUT_OUTPUT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_OUTPUT_PERMISSIONS_H_
-#define STRATA_CMD_CTL_OUTPUT_PERMISSIONS_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -18,5 +17,3 @@ std::string PermissionsText(std::string_view role,
                             Release release);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_OUTPUT_PERMISSIONS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_OUTPUT_ROWS_H_
-#define STRATA_CMD_CTL_OUTPUT_ROWS_H_
+#pragma once
 
 #include <vector>
 
@@ -21,5 +20,3 @@ List StatusList(const std::vector<EndpointStatus>& endpoints, Release release);
 List HashKvList(const std::vector<EndpointHashKv>& endpoints, Release release);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_OUTPUT_ROWS_H_

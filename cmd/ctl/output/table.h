@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_OUTPUT_TABLE_H_
-#define STRATA_CMD_CTL_OUTPUT_TABLE_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -20,5 +19,3 @@ std::string DrawTable(const Row& headers, const std::vector<Row>& rows,
                       TableStyle style);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_OUTPUT_TABLE_H_

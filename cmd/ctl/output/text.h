@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_OUTPUT_TEXT_H_
-#define STRATA_CMD_CTL_OUTPUT_TEXT_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -24,5 +23,3 @@ std::string ListText(const Strings& strings) {
 }
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_OUTPUT_TEXT_H_

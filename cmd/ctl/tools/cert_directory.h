@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_TOOLS_CERT_DIRECTORY_H_
-#define STRATA_CMD_CTL_TOOLS_CERT_DIRECTORY_H_
+#pragma once
 
 #include <string>
 #include <utility>
@@ -49,5 +48,3 @@ class CertDirectory {
 };
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_TOOLS_CERT_DIRECTORY_H_

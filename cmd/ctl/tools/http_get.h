@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_TOOLS_HTTP_GET_H_
-#define STRATA_CMD_CTL_TOOLS_HTTP_GET_H_
+#pragma once
 
 #include <string>
 
@@ -18,5 +17,3 @@ StatusOr<std::string> HttpGet(const ClientOptions& client,
 double SumOfMetric(const std::string& text, const std::string& name);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_TOOLS_HTTP_GET_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_TOOLS_LOAD_H_
-#define STRATA_CMD_CTL_TOOLS_LOAD_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -44,5 +43,3 @@ LoadResult MakeLoad(client::Channel* channel, const Load& load,
                     const std::function<void(uint64_t answered)>& on_progress);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_TOOLS_LOAD_H_

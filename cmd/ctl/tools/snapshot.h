@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_TOOLS_SNAPSHOT_H_
-#define STRATA_CMD_CTL_TOOLS_SNAPSHOT_H_
+#pragma once
 
 #include "cmd/ctl/command.h"
 
@@ -10,5 +9,3 @@ namespace strata::ctl {
 line::Outcome SaveSnapshot(Context& context);
 
 }  // namespace strata::ctl
-
-#endif  // STRATA_CMD_CTL_TOOLS_SNAPSHOT_H_

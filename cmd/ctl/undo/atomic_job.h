@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_UNDO_ATOMIC_JOB_H_
-#define STRATA_CMD_CTL_UNDO_ATOMIC_JOB_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -45,5 +44,3 @@ class AtomicJob {
 };
 
 }  // namespace strata::ctl::undo
-
-#endif  // STRATA_CMD_CTL_UNDO_ATOMIC_JOB_H_

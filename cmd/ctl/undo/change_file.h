@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_UNDO_CHANGE_FILE_H_
-#define STRATA_CMD_CTL_UNDO_CHANGE_FILE_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -89,5 +88,3 @@ class Spool {
 };
 
 }  // namespace strata::ctl::undo
-
-#endif  // STRATA_CMD_CTL_UNDO_CHANGE_FILE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_UNDO_CLUSTER_H_
-#define STRATA_CMD_CTL_UNDO_CLUSTER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -58,5 +57,3 @@ class Cluster {
 std::string DescribeGap(const Db& db, const std::string& key);
 
 }  // namespace strata::ctl::undo
-
-#endif  // STRATA_CMD_CTL_UNDO_CLUSTER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_UNDO_CLUSTER_JOB_H_
-#define STRATA_CMD_CTL_UNDO_CLUSTER_JOB_H_
+#pragma once
 
 #include <functional>
 
@@ -21,5 +20,3 @@ Status ApplyPlan(Cluster* cluster, Plan* plan,
 std::function<bool(const Status&, bool)> WaitOutOutages(const Cluster& cluster);
 
 }  // namespace strata::ctl::undo
-
-#endif  // STRATA_CMD_CTL_UNDO_CLUSTER_JOB_H_

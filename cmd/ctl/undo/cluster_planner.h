@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_UNDO_CLUSTER_PLANNER_H_
-#define STRATA_CMD_CTL_UNDO_CLUSTER_PLANNER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -48,5 +47,3 @@ StatusOr<std::unique_ptr<Plan>> MakePlan(
     const std::function<Status(const std::string& text)>& progress);
 
 }  // namespace strata::ctl::undo
-
-#endif  // STRATA_CMD_CTL_UNDO_CLUSTER_PLANNER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_UNDO_DELETION_H_
-#define STRATA_CMD_CTL_UNDO_DELETION_H_
+#pragma once
 
 #include <cstdint>
 #include <set>
@@ -51,5 +50,3 @@ class DeletionWarnings {
 };
 
 }  // namespace strata::ctl::undo
-
-#endif  // STRATA_CMD_CTL_UNDO_DELETION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_UNDO_FINGERPRINT_H_
-#define STRATA_CMD_CTL_UNDO_FINGERPRINT_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -38,5 +37,3 @@ Status CheckSameHistory(const KeyValue* archived, const KeyValue* live,
 StatusOr<bool> CheckSampleOfHistory(State archived, State live);
 
 }  // namespace strata::ctl::undo
-
-#endif  // STRATA_CMD_CTL_UNDO_FINGERPRINT_H_

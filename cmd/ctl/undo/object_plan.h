@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_UNDO_OBJECT_PLAN_H_
-#define STRATA_CMD_CTL_UNDO_OBJECT_PLAN_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -69,5 +68,3 @@ class SurvivalCheck {
 };
 
 }  // namespace strata::ctl::undo
-
-#endif  // STRATA_CMD_CTL_UNDO_OBJECT_PLAN_H_

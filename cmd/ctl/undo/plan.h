@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_UNDO_PLAN_H_
-#define STRATA_CMD_CTL_UNDO_PLAN_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -93,5 +92,3 @@ class Plan {
 };
 
 }  // namespace strata::ctl::undo
-
-#endif  // STRATA_CMD_CTL_UNDO_PLAN_H_

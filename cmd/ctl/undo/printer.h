@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_UNDO_PRINTER_H_
-#define STRATA_CMD_CTL_UNDO_PRINTER_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -59,5 +58,3 @@ class Printer {
 };
 
 }  // namespace strata::ctl::undo
-
-#endif  // STRATA_CMD_CTL_UNDO_PRINTER_H_

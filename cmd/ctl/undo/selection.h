@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_UNDO_SELECTION_H_
-#define STRATA_CMD_CTL_UNDO_SELECTION_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -55,5 +54,3 @@ struct Selection {
 };
 
 }  // namespace strata::ctl::undo
-
-#endif  // STRATA_CMD_CTL_UNDO_SELECTION_H_

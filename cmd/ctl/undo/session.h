@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_UNDO_SESSION_H_
-#define STRATA_CMD_CTL_UNDO_SESSION_H_
+#pragma once
 
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/undo/cluster_planner.h"
@@ -26,5 +25,3 @@ struct SessionOptions {
 line::Outcome RunSession(Context& context, const SessionOptions& options);
 
 }  // namespace strata::ctl::undo
-
-#endif  // STRATA_CMD_CTL_UNDO_SESSION_H_

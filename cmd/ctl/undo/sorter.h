@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_CTL_UNDO_SORTER_H_
-#define STRATA_CMD_CTL_UNDO_SORTER_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -43,5 +42,3 @@ class Sorter {
 };
 
 }  // namespace strata::ctl::undo
-
-#endif  // STRATA_CMD_CTL_UNDO_SORTER_H_

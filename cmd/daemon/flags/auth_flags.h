@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_FLAGS_AUTH_FLAGS_H_
-#define STRATA_CMD_DAEMON_FLAGS_AUTH_FLAGS_H_
+#pragma once
 
 #include "cmd/line/flags.h"
 #include "server/options.h"
@@ -10,5 +9,3 @@ namespace strata::daemon {
 void AddAuthFlags(server::AuthOptions* auth, line::Flags* flags);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_FLAGS_AUTH_FLAGS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_FLAGS_BOOTSTRAP_FLAGS_H_
-#define STRATA_CMD_DAEMON_FLAGS_BOOTSTRAP_FLAGS_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -18,5 +17,3 @@ void AddBootstrapFlags(BootstrapFlags* target, line::Flags* flags);
 Status CheckBootstrap(const BootstrapFlags& given, bool initial_cluster_given);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_FLAGS_BOOTSTRAP_FLAGS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_FLAGS_COMMAND_LINE_H_
-#define STRATA_CMD_DAEMON_FLAGS_COMMAND_LINE_H_
+#pragma once
 
 #include <map>
 #include <string>
@@ -54,5 +53,3 @@ CommandLine ParseCommandLine(const std::vector<std::string>& arguments,
                              const std::map<std::string, std::string>& env);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_FLAGS_COMMAND_LINE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_FLAGS_COMPLETE_H_
-#define STRATA_CMD_DAEMON_FLAGS_COMPLETE_H_
+#pragma once
 
 #include <string_view>
 
@@ -17,5 +16,3 @@ bool HasValue(const line::Flags& flags, std::string_view name);
 Status CompleteOptions(const line::Flags& flags, StratadOptions* options);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_FLAGS_COMPLETE_H_

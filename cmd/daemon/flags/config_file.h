@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_FLAGS_CONFIG_FILE_H_
-#define STRATA_CMD_DAEMON_FLAGS_CONFIG_FILE_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -23,5 +22,3 @@ StatusOr<std::vector<ConfigValue>> ReadConfigFile(
     const std::string& path, std::vector<std::string>* warnings);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_FLAGS_CONFIG_FILE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_FLAGS_FEATURE_GATES_H_
-#define STRATA_CMD_DAEMON_FLAGS_FEATURE_GATES_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -19,5 +18,3 @@ Status TakeFeatureGates(const std::string& gates, StratadOptions* options);
 std::vector<rpc::FeatureGate> FeatureGatesOf(StratadOptions options);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_FLAGS_FEATURE_GATES_H_

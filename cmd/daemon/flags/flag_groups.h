@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_FLAGS_FLAG_GROUPS_H_
-#define STRATA_CMD_DAEMON_FLAGS_FLAG_GROUPS_H_
+#pragma once
 
 #include "cmd/daemon/flags/command_line.h"
 #include "cmd/line/flags.h"
@@ -38,5 +37,3 @@ void AddSecurityFlags(StratadOptions* options, line::Flags* flags);
 void AddHttpFlags(StratadOptions* options, line::Flags* flags);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_FLAGS_FLAG_GROUPS_H_

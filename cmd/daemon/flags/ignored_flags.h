@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_FLAGS_IGNORED_FLAGS_H_
-#define STRATA_CMD_DAEMON_FLAGS_IGNORED_FLAGS_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -15,5 +14,3 @@ namespace strata::daemon {
 void AddIgnoredFlags(std::vector<std::string>* warnings, line::Flags* flags);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_FLAGS_IGNORED_FLAGS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_FLAGS_LOG_FLAGS_H_
-#define STRATA_CMD_DAEMON_FLAGS_LOG_FLAGS_H_
+#pragma once
 
 #include <string>
 
@@ -14,5 +13,3 @@ void AddLoggingFlags(LogOptions* log, std::string* rotation,
                      line::Flags* flags);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_FLAGS_LOG_FLAGS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_FLAGS_LOGGER_H_
-#define STRATA_CMD_DAEMON_FLAGS_LOGGER_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -56,5 +55,3 @@ class ServerLog : public Logger {
 };
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_FLAGS_LOGGER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_FLAGS_PROTECTED_FLAGS_H_
-#define STRATA_CMD_DAEMON_FLAGS_PROTECTED_FLAGS_H_
+#pragma once
 
 #include <map>
 #include <string>
@@ -45,5 +44,3 @@ class ProtectedFlags {
 bool LooksProtected(std::string_view text);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_FLAGS_PROTECTED_FLAGS_H_

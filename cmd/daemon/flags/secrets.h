@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_FLAGS_SECRETS_H_
-#define STRATA_CMD_DAEMON_FLAGS_SECRETS_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -11,5 +10,3 @@ namespace strata::daemon {
 std::vector<std::string> WithoutSecrets(std::vector<std::string> arguments);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_FLAGS_SECRETS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_FLAGS_SOURCES_H_
-#define STRATA_CMD_DAEMON_FLAGS_SOURCES_H_
+#pragma once
 
 #include <map>
 #include <string>
@@ -42,5 +41,3 @@ FlagError SetFromConfig(const std::vector<ConfigValue>& values,
                         line::Flags* flags, std::vector<std::string>* warnings);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_FLAGS_SOURCES_H_

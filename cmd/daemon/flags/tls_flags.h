@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_FLAGS_TLS_FLAGS_H_
-#define STRATA_CMD_DAEMON_FLAGS_TLS_FLAGS_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -35,5 +34,3 @@ Status CheckTlsFor(const std::string& prefix, const TlsFlags& tls,
                    std::vector<std::string>* warnings);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_FLAGS_TLS_FLAGS_H_

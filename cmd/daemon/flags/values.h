@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_DAEMON_FLAGS_VALUES_H_
-#define STRATA_CMD_DAEMON_FLAGS_VALUES_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -91,5 +90,3 @@ StatusOr<server::AutoCompaction> ParseCompaction(
     std::vector<std::string>* warnings);
 
 }  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_FLAGS_VALUES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_CLUSTER_ANSWER_CACHE_H_
-#define STRATA_CMD_PROXY_CLUSTER_ANSWER_CACHE_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -85,5 +84,3 @@ class AnswerCache {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_CLUSTER_ANSWER_CACHE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_CLUSTER_CACHE_LAYER_H_
-#define STRATA_CMD_PROXY_CLUSTER_CACHE_LAYER_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -32,5 +31,3 @@ class CacheLayer : public ChannelLayer {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_CLUSTER_CACHE_LAYER_H_

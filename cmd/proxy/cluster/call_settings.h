@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_CLUSTER_CALL_SETTINGS_H_
-#define STRATA_CMD_PROXY_CLUSTER_CALL_SETTINGS_H_
+#pragma once
 
 #include <string_view>
 
@@ -41,5 +40,3 @@ inline bool IsTransient(const Status& status) {
 }
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_CLUSTER_CALL_SETTINGS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_CLUSTER_CALLERS_H_
-#define STRATA_CMD_PROXY_CLUSTER_CALLERS_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -28,5 +27,3 @@ class Callers {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_CLUSTER_CALLERS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_CLUSTER_CHANNEL_LAYER_H_
-#define STRATA_CMD_PROXY_CLUSTER_CHANNEL_LAYER_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -43,5 +42,3 @@ class ChannelLayer : public client::Channel {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_CLUSTER_CHANNEL_LAYER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_CLUSTER_KEY_PREFIX_H_
-#define STRATA_CMD_PROXY_CLUSTER_KEY_PREFIX_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -64,5 +63,3 @@ class KeyPrefix {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_CLUSTER_KEY_PREFIX_H_

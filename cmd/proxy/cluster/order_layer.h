@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_CLUSTER_ORDER_LAYER_H_
-#define STRATA_CMD_PROXY_CLUSTER_ORDER_LAYER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -27,5 +26,3 @@ class OrderLayer : public ChannelLayer {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_CLUSTER_ORDER_LAYER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_CLUSTER_OWN_KEYS_H_
-#define STRATA_CMD_PROXY_CLUSTER_OWN_KEYS_H_
+#pragma once
 
 #include <string>
 
@@ -21,5 +20,3 @@ bool RemovePrefixFromFields(const std::string& prefix, wire::Schema schema,
                             std::string* response);
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_CLUSTER_OWN_KEYS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_CLUSTER_PREFIX_LAYER_H_
-#define STRATA_CMD_PROXY_CLUSTER_PREFIX_LAYER_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -27,5 +26,3 @@ class PrefixLayer : public ChannelLayer {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_CLUSTER_PREFIX_LAYER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_TESTING_FAKE_CLUSTER_H_
-#define STRATA_CMD_PROXY_TESTING_FAKE_CLUSTER_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -66,5 +65,3 @@ class FakeCluster : public client::Channel {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_TESTING_FAKE_CLUSTER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_WATCH_BATCH_H_
-#define STRATA_CMD_PROXY_WATCH_BATCH_H_
+#pragma once
 
 #include <array>
 #include <cstddef>
@@ -65,5 +64,3 @@ class Batch {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_WATCH_BATCH_H_

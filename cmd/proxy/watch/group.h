@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_WATCH_GROUP_H_
-#define STRATA_CMD_PROXY_WATCH_GROUP_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -82,5 +81,3 @@ class Group {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_WATCH_GROUP_H_

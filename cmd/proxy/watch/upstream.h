@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_WATCH_UPSTREAM_H_
-#define STRATA_CMD_PROXY_WATCH_UPSTREAM_H_
+#pragma once
 
 #include <cstdint>
 #include <map>
@@ -82,5 +81,3 @@ class Upstream {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_WATCH_UPSTREAM_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_WATCH_WATCH_AUTHORIZER_H_
-#define STRATA_CMD_PROXY_WATCH_WATCH_AUTHORIZER_H_
+#pragma once
 
 #include <functional>
 #include <map>
@@ -49,5 +48,3 @@ class WatchAuthorizer {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_WATCH_WATCH_AUTHORIZER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_WATCH_WATCH_CALL_H_
-#define STRATA_CMD_PROXY_WATCH_WATCH_CALL_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -92,5 +91,3 @@ class WatchCall : public rpc::StreamHandler,
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_WATCH_WATCH_CALL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_WATCH_WATCH_PROXY_H_
-#define STRATA_CMD_PROXY_WATCH_WATCH_PROXY_H_
+#pragma once
 
 #include <map>
 #include <memory>
@@ -58,5 +57,3 @@ class WatchProxy {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_WATCH_WATCH_PROXY_H_

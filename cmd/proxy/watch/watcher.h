@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_PROXY_WATCH_WATCHER_H_
-#define STRATA_CMD_PROXY_WATCH_WATCHER_H_
+#pragma once
 
 #include <compare>
 #include <cstdint>
@@ -65,5 +64,3 @@ struct Watcher {
 };
 
 }  // namespace strata::proxy
-
-#endif  // STRATA_CMD_PROXY_WATCH_WATCHER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_ARCHIVE_ARCHIVE_SESSION_H_
-#define STRATA_CMD_UTL_ARCHIVE_ARCHIVE_SESSION_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -56,5 +55,3 @@ class ArchiveSession {
 };
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_ARCHIVE_ARCHIVE_SESSION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_ARCHIVE_COMMANDS_H_
-#define STRATA_CMD_UTL_ARCHIVE_COMMANDS_H_
+#pragma once
 
 #include "cmd/utl/common/command.h"
 
@@ -11,5 +10,3 @@ void AddArchiveRestore(Command* archive);
 void AddArchiveVerify(Command* archive);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_ARCHIVE_COMMANDS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_COMMON_COMMAND_H_
-#define STRATA_CMD_UTL_COMMON_COMMAND_H_
+#pragma once
 
 #include <memory>
 #include <utility>
@@ -23,5 +22,3 @@ void SetRun(Command* command, std::shared_ptr<Options> options, Function run) {
 }
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_COMMON_COMMAND_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_COMMON_CONTEXT_H_
-#define STRATA_CMD_UTL_COMMON_CONTEXT_H_
+#pragma once
 
 #include <istream>
 #include <map>
@@ -35,5 +34,3 @@ struct Context {
 };
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_COMMON_CONTEXT_H_

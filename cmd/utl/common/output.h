@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_COMMON_OUTPUT_H_
-#define STRATA_CMD_UTL_COMMON_OUTPUT_H_
+#pragma once
 
 #include <cstdint>
 #include <nlohmann/json.hpp>
@@ -80,5 +79,3 @@ Json Bytes(const Context& context, std::string_view bytes, size_t limit = 64);
 void HexDump(std::ostream* out, uint64_t offset, std::string_view bytes);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_COMMON_OUTPUT_H_

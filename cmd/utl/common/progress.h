@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_COMMON_PROGRESS_H_
-#define STRATA_CMD_UTL_COMMON_PROGRESS_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -40,5 +39,3 @@ class Progress {
 };
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_COMMON_PROGRESS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_COMMON_TARGET_H_
-#define STRATA_CMD_UTL_COMMON_TARGET_H_
+#pragma once
 
 #include <string>
 
@@ -39,5 +38,3 @@ StatusOr<std::string> DatabasePath(Env* env, const Target& target);
 StatusOr<std::string> WalPath(Env* env, const Target& target);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_COMMON_TARGET_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_INSPECT_COMMANDS_H_
-#define STRATA_CMD_UTL_INSPECT_COMMANDS_H_
+#pragma once
 
 #include "cmd/utl/common/command.h"
 
@@ -18,5 +17,3 @@ void AddAuth(Command* root);
 void AddHashKv(Command* root);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_INSPECT_COMMANDS_H_

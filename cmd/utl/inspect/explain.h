@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_INSPECT_EXPLAIN_H_
-#define STRATA_CMD_UTL_INSPECT_EXPLAIN_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -55,5 +54,3 @@ class PageExplainer {
 };
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_INSPECT_EXPLAIN_H_

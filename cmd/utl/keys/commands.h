@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_KEYS_COMMANDS_H_
-#define STRATA_CMD_UTL_KEYS_COMMANDS_H_
+#pragma once
 
 #include "cmd/utl/common/command.h"
 
@@ -15,5 +14,3 @@ void AddDbKeep(Command* db);
 void AddDbPurge(Command* db);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_KEYS_COMMANDS_H_

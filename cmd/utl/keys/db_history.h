@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_KEYS_DB_HISTORY_H_
-#define STRATA_CMD_UTL_KEYS_DB_HISTORY_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -36,5 +35,3 @@ Status ShowOnDirectory(
     const std::function<Status(Db*, const history::Screen&)>& show);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_KEYS_DB_HISTORY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_KEYS_DB_WRITE_H_
-#define STRATA_CMD_UTL_KEYS_DB_WRITE_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -24,5 +23,3 @@ void AddWriteTarget(Command* command, Target* target);
 StatusOr<std::unique_ptr<Db>> OpenToWrite(Env* env, const WriteTarget& target);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_KEYS_DB_WRITE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_KINE_COMMANDS_H_
-#define STRATA_CMD_UTL_KINE_COMMANDS_H_
+#pragma once
 
 #include "cmd/utl/common/command.h"
 
@@ -9,5 +8,3 @@ namespace strata::utl {
 void AddReplicationImportKine(Command* replication);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_KINE_COMMANDS_H_

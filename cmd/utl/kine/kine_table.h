@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_KINE_KINE_TABLE_H_
-#define STRATA_CMD_UTL_KINE_KINE_TABLE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -96,5 +95,3 @@ std::unique_ptr<KineTable> NewPostgresKineTable(const std::string& url,
 std::unique_ptr<KineTable> NewSqliteKineTable(const std::string& path);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_KINE_KINE_TABLE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_KINE_SQLITE_FILE_H_
-#define STRATA_CMD_UTL_KINE_SQLITE_FILE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -33,5 +32,3 @@ bool HasSqliteLog(const std::string& path);
 StatusOr<bool> IsSqliteInUse(const std::string& path);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_KINE_SQLITE_FILE_H_

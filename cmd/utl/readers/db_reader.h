@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_READERS_DB_READER_H_
-#define STRATA_CMD_UTL_READERS_DB_READER_H_
+#pragma once
 
 #include <functional>
 #include <memory>
@@ -107,5 +106,3 @@ StatusOr<std::unique_ptr<engine::btree::Inspection>> OpenInspection(
     const Context& context, const std::string& path, FaultLog* faults);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_READERS_DB_READER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_READERS_DESCRIBE_H_
-#define STRATA_CMD_UTL_READERS_DESCRIBE_H_
+#pragma once
 
 #include <string>
 #include <string_view>
@@ -26,5 +25,3 @@ std::string EntryTypeName(raft::EntryType type);
 std::string DescribeEntry(const raft::Entry& entry);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_READERS_DESCRIBE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_READERS_KEPT_ROWS_H_
-#define STRATA_CMD_UTL_READERS_KEPT_ROWS_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -28,5 +27,3 @@ StatusOr<engine::ChangeId> ForEachKeptChange(const engine::Store& store,
                                              const VisitKeptChange& visit);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_READERS_KEPT_ROWS_H_

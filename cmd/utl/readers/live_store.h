@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_READERS_LIVE_STORE_H_
-#define STRATA_CMD_UTL_READERS_LIVE_STORE_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -44,5 +43,3 @@ std::shared_ptr<const server::ReadOnlyStore> OpenIfLogIsAhead(
     const Context& context, const LiveTarget& target, DbReader* file);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_READERS_LIVE_STORE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_READERS_LOG_CHECK_H_
-#define STRATA_CMD_UTL_READERS_LOG_CHECK_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -37,5 +36,3 @@ StatusOr<LogReport> CheckLog(const Context& context,
                              const std::string& directory, LogIndex applied);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_READERS_LOG_CHECK_H_

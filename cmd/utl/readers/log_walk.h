@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_READERS_LOG_WALK_H_
-#define STRATA_CMD_UTL_READERS_LOG_WALK_H_
+#pragma once
 
 #include <functional>
 #include <string>
@@ -37,5 +36,3 @@ Status WalkLog(const Context& context, const wal::LogFiles& files,
                const std::function<bool(const LogPiece&)>& visit);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_READERS_LOG_WALK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_READERS_OFFLINE_STORE_H_
-#define STRATA_CMD_UTL_READERS_OFFLINE_STORE_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -44,5 +43,3 @@ class OfflineStore {
 };
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_READERS_OFFLINE_STORE_H_

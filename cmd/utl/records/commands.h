@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_RECORDS_COMMANDS_H_
-#define STRATA_CMD_UTL_RECORDS_COMMANDS_H_
+#pragma once
 
 #include "cmd/utl/common/command.h"
 
@@ -10,5 +9,3 @@ void AddDbExport(Command* db);
 void AddDbImport(Command* db);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_RECORDS_COMMANDS_H_

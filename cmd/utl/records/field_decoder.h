@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_RECORDS_FIELD_DECODER_H_
-#define STRATA_CMD_UTL_RECORDS_FIELD_DECODER_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -57,5 +56,3 @@ inline bool IsUnset(const text::DataRow::Field* field) {
 bool IsPlainText(std::string_view bytes);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_RECORDS_FIELD_DECODER_H_

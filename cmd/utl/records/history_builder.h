@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_RECORDS_HISTORY_BUILDER_H_
-#define STRATA_CMD_UTL_RECORDS_HISTORY_BUILDER_H_
+#pragma once
 
 #include <map>
 #include <memory>
@@ -87,5 +86,3 @@ class HistoryBuilder {
 };
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_RECORDS_HISTORY_BUILDER_H_

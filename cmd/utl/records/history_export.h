@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_RECORDS_HISTORY_EXPORT_H_
-#define STRATA_CMD_UTL_RECORDS_HISTORY_EXPORT_H_
+#pragma once
 
 #include <string>
 
@@ -13,5 +12,3 @@ namespace strata::utl {
 Status ExportHistory(const Context& context, Db* db, const std::string& prefix);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_RECORDS_HISTORY_EXPORT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_RECORDS_HISTORY_IMPORT_H_
-#define STRATA_CMD_UTL_RECORDS_HISTORY_IMPORT_H_
+#pragma once
 
 #include <istream>
 #include <memory>
@@ -47,5 +46,3 @@ class HistoryImport {
 };
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_RECORDS_HISTORY_IMPORT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_RECORDS_HISTORY_LINES_H_
-#define STRATA_CMD_UTL_RECORDS_HISTORY_LINES_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -124,5 +123,3 @@ class HistoryReader {
 };
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_RECORDS_HISTORY_LINES_H_

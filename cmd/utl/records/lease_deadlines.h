@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_RECORDS_LEASE_DEADLINES_H_
-#define STRATA_CMD_UTL_RECORDS_LEASE_DEADLINES_H_
+#pragma once
 
 #include <algorithm>
 #include <chrono>
@@ -38,5 +37,3 @@ class LeaseDeadlines {
 };
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_RECORDS_LEASE_DEADLINES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_RECORDS_OPERATION_READER_H_
-#define STRATA_CMD_UTL_RECORDS_OPERATION_READER_H_
+#pragma once
 
 #include <string>
 
@@ -35,5 +34,3 @@ class OperationReader {
 };
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_RECORDS_OPERATION_READER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_RECORDS_RECORD_LINES_H_
-#define STRATA_CMD_UTL_RECORDS_RECORD_LINES_H_
+#pragma once
 
 #include <optional>
 #include <string>
@@ -97,5 +96,3 @@ inline constexpr char kHistoryMark[] = "strata_history";
 Status RowTooLargeError();
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_RECORDS_RECORD_LINES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_RECORDS_REVISION_JOINER_H_
-#define STRATA_CMD_UTL_RECORDS_REVISION_JOINER_H_
+#pragma once
 
 #include <cstdint>
 #include <list>
@@ -93,5 +92,3 @@ class RevisionJoiner {
 };
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_RECORDS_REVISION_JOINER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_RECORDS_RULE_LIST_H_
-#define STRATA_CMD_UTL_RECORDS_RULE_LIST_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -18,5 +17,3 @@ std::string RuleListJson(const std::vector<KeepRule>& rules);
 StatusOr<std::vector<KeepRule>> ParseRuleList(const std::string& json);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_RECORDS_RULE_LIST_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_REPAIR_ADVICE_H_
-#define STRATA_CMD_UTL_REPAIR_ADVICE_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -99,5 +98,3 @@ struct Advice {
 std::vector<Advice> Advise(const Facts& facts);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_REPAIR_ADVICE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_REPAIR_COMMANDS_H_
-#define STRATA_CMD_UTL_REPAIR_COMMANDS_H_
+#pragma once
 
 #include "cmd/utl/common/command.h"
 
@@ -14,5 +13,3 @@ void AddDbRepair(Command* db);
 void AddWalRescue(Command* wal);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_REPAIR_COMMANDS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_REPAIR_TRIAL_START_H_
-#define STRATA_CMD_UTL_REPAIR_TRIAL_START_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -19,5 +18,3 @@ Status TrialStart(Env* env, const std::string& data_dir,
                   const std::vector<std::string>& moved_away);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_REPAIR_TRIAL_START_H_

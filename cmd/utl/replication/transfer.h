@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_REPLICATION_TRANSFER_H_
-#define STRATA_CMD_UTL_REPLICATION_TRANSFER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -68,5 +67,3 @@ class Transfer {
 };
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_REPLICATION_TRANSFER_H_

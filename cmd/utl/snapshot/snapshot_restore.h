@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_SNAPSHOT_SNAPSHOT_RESTORE_H_
-#define STRATA_CMD_UTL_SNAPSHOT_SNAPSHOT_RESTORE_H_
+#pragma once
 
 #include <cstdint>
 
@@ -29,5 +28,3 @@ Status CheckRevisionFlags(const server::RestoreOptions& restore);
 void AddNewMemberFlags(server::RestoreOptions* restore, line::Flags* flags);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_SNAPSHOT_SNAPSHOT_RESTORE_H_

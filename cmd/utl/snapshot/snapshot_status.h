@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_SNAPSHOT_SNAPSHOT_STATUS_H_
-#define STRATA_CMD_UTL_SNAPSHOT_SNAPSHOT_STATUS_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -24,5 +23,3 @@ StatusOr<SnapshotStatus> ReadSnapshotStatus(const Context& context,
                                             const std::string& path);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_SNAPSHOT_SNAPSHOT_STATUS_H_

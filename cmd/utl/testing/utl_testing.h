@@ -1,5 +1,4 @@
-#ifndef STRATA_CMD_UTL_TESTING_UTL_TESTING_H_
-#define STRATA_CMD_UTL_TESTING_UTL_TESTING_H_
+#pragma once
 
 #include <string>
 #include <vector>
@@ -46,5 +45,3 @@ std::string Content(Env* env, const std::string& path);
 void Overwrite(Env* env, const std::string& path, const std::string& content);
 
 }  // namespace strata::utl
-
-#endif  // STRATA_CMD_UTL_TESTING_UTL_TESTING_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_SHARED_COMMON_OPTIONS_H_
-#define STRATA_DB_EMBED_SHARED_COMMON_OPTIONS_H_
+#pragma once
 
 #include <string>
 
@@ -21,5 +20,3 @@ StatusOr<std::string> EncodeCommonOptions(const DbOptions& options);
 Status AdoptCommonOptions(std::string encoded, DbOptions* own);
 
 }  // namespace strata::embed::shared
-
-#endif  // STRATA_DB_EMBED_SHARED_COMMON_OPTIONS_H_

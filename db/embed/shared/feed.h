@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_SHARED_FEED_H_
-#define STRATA_DB_EMBED_SHARED_FEED_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -76,5 +75,3 @@ class Feed {
 };
 
 }  // namespace strata::embed::shared
-
-#endif  // STRATA_DB_EMBED_SHARED_FEED_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_SHARED_MAILBOX_H_
-#define STRATA_DB_EMBED_SHARED_MAILBOX_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -165,5 +164,3 @@ class Mailbox {
 };
 
 }  // namespace strata::embed::shared
-
-#endif  // STRATA_DB_EMBED_SHARED_MAILBOX_H_

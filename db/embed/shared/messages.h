@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_SHARED_MESSAGES_H_
-#define STRATA_DB_EMBED_SHARED_MESSAGES_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -249,5 +248,3 @@ StatusOr<Result> DecodeReply(std::string reply) {
 }
 
 }  // namespace strata::embed::shared
-
-#endif  // STRATA_DB_EMBED_SHARED_MESSAGES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_SHARED_PARTICIPANT_H_
-#define STRATA_DB_EMBED_SHARED_PARTICIPANT_H_
+#pragma once
 
 #include <atomic>
 #include <functional>
@@ -120,5 +119,3 @@ class Participant {
 };
 
 }  // namespace strata::embed::shared
-
-#endif  // STRATA_DB_EMBED_SHARED_PARTICIPANT_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_SHARED_PROCESS_LOCKS_H_
-#define STRATA_DB_EMBED_SHARED_PROCESS_LOCKS_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -20,5 +19,3 @@ StatusOr<std::string> NameHolder(const SharedFile& file,
                                  const SharedMemory& memory, uint32_t lock);
 
 }  // namespace strata::embed::shared
-
-#endif  // STRATA_DB_EMBED_SHARED_PROCESS_LOCKS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_SHARED_REPLICA_H_
-#define STRATA_DB_EMBED_SHARED_REPLICA_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -84,5 +83,3 @@ class Replica {
 };
 
 }  // namespace strata::embed::shared
-
-#endif  // STRATA_DB_EMBED_SHARED_REPLICA_H_

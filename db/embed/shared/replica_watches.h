@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_SHARED_REPLICA_WATCHES_H_
-#define STRATA_DB_EMBED_SHARED_REPLICA_WATCHES_H_
+#pragma once
 
 #include <memory>
 
@@ -51,5 +50,3 @@ class ReplicaWatches {
 };
 
 }  // namespace strata::embed::shared
-
-#endif  // STRATA_DB_EMBED_SHARED_REPLICA_WATCHES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_SHARED_SHARED_DB_H_
-#define STRATA_DB_EMBED_SHARED_SHARED_DB_H_
+#pragma once
 
 #include <memory>
 #include <string>
@@ -17,5 +16,3 @@ StatusOr<std::unique_ptr<Db>> JoinSharedDb(const std::string& directory,
                                            DirectoryEnv* env);
 
 }  // namespace strata::embed::shared
-
-#endif  // STRATA_DB_EMBED_SHARED_SHARED_DB_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_SHARED_STATE_H_
-#define STRATA_DB_EMBED_SHARED_STATE_H_
+#pragma once
 
 #include <array>
 #include <atomic>
@@ -84,5 +83,3 @@ struct SharedPaths {
 };
 
 }  // namespace strata::embed::shared
-
-#endif  // STRATA_DB_EMBED_SHARED_STATE_H_

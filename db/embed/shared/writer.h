@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_SHARED_WRITER_H_
-#define STRATA_DB_EMBED_SHARED_WRITER_H_
+#pragma once
 
 #include <atomic>
 #include <memory>
@@ -90,5 +89,3 @@ class Writer final : private server::ApplyHook {
 };
 
 }  // namespace strata::embed::shared
-
-#endif  // STRATA_DB_EMBED_SHARED_WRITER_H_

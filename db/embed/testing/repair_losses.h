@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_TESTING_REPAIR_LOSSES_H_
-#define STRATA_DB_EMBED_TESTING_REPAIR_LOSSES_H_
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -135,5 +134,3 @@ inline std::vector<std::string> ValuesOf(Db* db, std::string_view key) {
 }
 
 }  // namespace strata
-
-#endif  // STRATA_DB_EMBED_TESTING_REPAIR_LOSSES_H_

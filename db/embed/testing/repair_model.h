@@ -1,5 +1,4 @@
-#ifndef STRATA_DB_EMBED_TESTING_REPAIR_MODEL_H_
-#define STRATA_DB_EMBED_TESTING_REPAIR_MODEL_H_
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -503,5 +502,3 @@ inline void ExpectNoNeedlessDoubt(const Victim& victim, FakeEnv* env,
 }
 
 }  // namespace strata::repair_model
-
-#endif  // STRATA_DB_EMBED_TESTING_REPAIR_MODEL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_PAGE_CHECKSUM_H_
-#define STRATA_ENGINE_BTREE_PAGE_CHECKSUM_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -50,5 +49,3 @@ void SetMark(char* page, size_t bytes);
 ChecksumState CheckMark(std::string_view page);
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_PAGE_CHECKSUM_H_

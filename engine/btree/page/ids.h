@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_PAGE_IDS_H_
-#define STRATA_ENGINE_BTREE_PAGE_IDS_H_
+#pragma once
 
 #include <cstdint>
 
@@ -12,5 +11,3 @@ using PageId = TaggedInt<struct PageIdTag, uint64_t>;
 using TxId = TaggedInt<struct TxIdTag, uint64_t>;
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_PAGE_IDS_H_

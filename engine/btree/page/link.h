@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_PAGE_LINK_H_
-#define STRATA_ENGINE_BTREE_PAGE_LINK_H_
+#pragma once
 
 #include <cstdint>
 #include <string_view>
@@ -60,5 +59,3 @@ Status CheckLink(const PageSource& source, const PageRef& ref);
 Status CheckLinks(const PageSource& source, PageId id);
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_PAGE_LINK_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_PAGE_META_H_
-#define STRATA_ENGINE_BTREE_PAGE_META_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -98,5 +97,3 @@ StatusOr<FoundMeta> ReadMetas(const File& file, uint64_t file_bytes,
                               bool accept_one);
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_PAGE_META_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_PAGE_NODE_H_
-#define STRATA_ENGINE_BTREE_PAGE_NODE_H_
+#pragma once
 
 #include <memory>
 #include <span>
@@ -67,5 +66,3 @@ std::vector<Piece> SplitDensely(const Node& leaf, uint32_t page_size);
 void EncodePiece(const Piece& piece, PageId id, uint32_t overflow, char* out);
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_PAGE_NODE_H_

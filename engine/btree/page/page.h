@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_PAGE_PAGE_H_
-#define STRATA_ENGINE_BTREE_PAGE_PAGE_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -301,5 +300,3 @@ class PageSource {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_PAGE_PAGE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_PAGE_PAGE_BUFFERS_H_
-#define STRATA_ENGINE_BTREE_PAGE_PAGE_BUFFERS_H_
+#pragma once
 
 #include <algorithm>
 #include <cstddef>
@@ -92,5 +91,3 @@ class PageBuffers {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_PAGE_PAGE_BUFFERS_H_

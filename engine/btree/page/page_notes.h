@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_PAGE_PAGE_NOTES_H_
-#define STRATA_ENGINE_BTREE_PAGE_PAGE_NOTES_H_
+#pragma once
 
 #include <atomic>
 #include <cstddef>
@@ -104,5 +103,3 @@ class PageNotes {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_PAGE_PAGE_NOTES_H_

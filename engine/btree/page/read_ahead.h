@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_PAGE_READ_AHEAD_H_
-#define STRATA_ENGINE_BTREE_PAGE_READ_AHEAD_H_
+#pragma once
 
 #include <algorithm>
 #include <cstddef>
@@ -88,5 +87,3 @@ class ReadAheadPolicy {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_PAGE_READ_AHEAD_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_READER_COPYING_VIEW_H_
-#define STRATA_ENGINE_BTREE_READER_COPYING_VIEW_H_
+#pragma once
 
 #include <memory>
 
@@ -14,5 +13,3 @@ namespace strata::engine::btree {
 std::shared_ptr<const View> NewCopyingView(State* state);
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_READER_COPYING_VIEW_H_

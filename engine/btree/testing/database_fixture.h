@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_TESTING_DATABASE_FIXTURE_H_
-#define STRATA_ENGINE_BTREE_TESTING_DATABASE_FIXTURE_H_
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -50,5 +49,3 @@ class DatabaseFixture : public ::testing::Test {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_TESTING_DATABASE_FIXTURE_H_

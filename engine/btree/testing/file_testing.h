@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_TESTING_FILE_TESTING_H_
-#define STRATA_ENGINE_BTREE_TESTING_FILE_TESTING_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -42,5 +41,3 @@ bool HasMark(const std::string& file, const Layout& layout, int slot);
 std::string WithoutLinks(std::string file);
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_TESTING_FILE_TESTING_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_ZSTD_BULK_LOADER_H_
-#define STRATA_ENGINE_BTREE_ZSTD_BULK_LOADER_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -84,5 +83,3 @@ class BulkLoader {
 std::string EncodeImageMetas(Meta meta, PageId root, uint64_t pages);
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_ZSTD_BULK_LOADER_H_

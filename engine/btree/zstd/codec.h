@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_ZSTD_CODEC_H_
-#define STRATA_ENGINE_BTREE_ZSTD_CODEC_H_
+#pragma once
 
 #include <zstd.h>
 
@@ -160,5 +159,3 @@ class DictionaryTrainer {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_ZSTD_CODEC_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_ZSTD_COMPRESSED_BACKEND_H_
-#define STRATA_ENGINE_BTREE_ZSTD_COMPRESSED_BACKEND_H_
+#pragma once
 
 #include <memory>
 
@@ -22,5 +21,3 @@ StatusOr<std::unique_ptr<Backend>> WithCompression(
     const DictionaryFiles& copies, Logger* logger);
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_ZSTD_COMPRESSED_BACKEND_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_ZSTD_DICTIONARY_FILES_H_
-#define STRATA_ENGINE_BTREE_ZSTD_DICTIONARY_FILES_H_
+#pragma once
 
 #include <map>
 #include <string>
@@ -37,5 +36,3 @@ class DictionaryFiles {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_ZSTD_DICTIONARY_FILES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_ZSTD_GROUP_H_
-#define STRATA_ENGINE_BTREE_ZSTD_GROUP_H_
+#pragma once
 
 #include <array>
 #include <cstdint>
@@ -125,5 +124,3 @@ class GroupPacker {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_ZSTD_GROUP_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_ZSTD_IMAGE_WRITER_H_
-#define STRATA_ENGINE_BTREE_ZSTD_IMAGE_WRITER_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -52,5 +51,3 @@ class ImageWriter {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_ZSTD_IMAGE_WRITER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_ZSTD_PAGE_SPOOL_H_
-#define STRATA_ENGINE_BTREE_ZSTD_PAGE_SPOOL_H_
+#pragma once
 
 #include <cstdint>
 #include <memory>
@@ -79,5 +78,3 @@ class PageSpool {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_ZSTD_PAGE_SPOOL_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_ZSTD_PLAIN_IMAGE_H_
-#define STRATA_ENGINE_BTREE_ZSTD_PLAIN_IMAGE_H_
+#pragma once
 
 #include <cstdint>
 #include <span>
@@ -22,5 +21,3 @@ Status WriteMergedImage(const View& view, std::span<const Batch> batches,
                         uint32_t page_size, const Backend::Sink& sink);
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_ZSTD_PLAIN_IMAGE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_ZSTD_PLAIN_VIEW_H_
-#define STRATA_ENGINE_BTREE_ZSTD_PLAIN_VIEW_H_
+#pragma once
 
 #include <forward_list>
 #include <memory>
@@ -97,5 +96,3 @@ class RowCursor {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_ZSTD_PLAIN_VIEW_H_

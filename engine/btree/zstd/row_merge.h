@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_ZSTD_ROW_MERGE_H_
-#define STRATA_ENGINE_BTREE_ZSTD_ROW_MERGE_H_
+#pragma once
 
 #include <string_view>
 
@@ -55,5 +54,3 @@ class RowMerge {
 };
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_ZSTD_ROW_MERGE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_BTREE_ZSTD_WALK_H_
-#define STRATA_ENGINE_BTREE_ZSTD_WALK_H_
+#pragma once
 
 #include <optional>
 #include <string_view>
@@ -50,5 +49,3 @@ inline StatusOr<std::optional<Item>> FindFloor(const PageSource& source,
 }
 
 }  // namespace strata::engine::btree
-
-#endif  // STRATA_ENGINE_BTREE_ZSTD_WALK_H_

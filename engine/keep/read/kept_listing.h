@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_READ_KEPT_LISTING_H_
-#define STRATA_ENGINE_KEEP_READ_KEPT_LISTING_H_
+#pragma once
 
 #include <deque>
 #include <functional>
@@ -111,5 +110,3 @@ class KeptDiffKeys {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEEP_READ_KEPT_LISTING_H_

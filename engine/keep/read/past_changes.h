@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_READ_PAST_CHANGES_H_
-#define STRATA_ENGINE_KEEP_READ_PAST_CHANGES_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -139,5 +138,3 @@ class PastChanges {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEEP_READ_PAST_CHANGES_H_

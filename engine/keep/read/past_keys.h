@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_READ_PAST_KEYS_H_
-#define STRATA_ENGINE_KEEP_READ_PAST_KEYS_H_
+#pragma once
 
 #include <functional>
 #include <set>
@@ -67,5 +66,3 @@ class PastKeys {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEEP_READ_PAST_KEYS_H_

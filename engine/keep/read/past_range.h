@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_READ_PAST_RANGE_H_
-#define STRATA_ENGINE_KEEP_READ_PAST_RANGE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -71,5 +70,3 @@ Status ReadPastDeadlines(const PinnedReader& reader,
 Status CheckViewRevision(const PinnedReader& reader, Revision revision);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEEP_READ_PAST_RANGE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_READ_PAST_READER_H_
-#define STRATA_ENGINE_KEEP_READ_PAST_READER_H_
+#pragma once
 
 #include <functional>
 #include <optional>
@@ -135,5 +134,3 @@ class PastReader {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEEP_READ_PAST_READER_H_

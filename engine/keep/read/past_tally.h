@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_READ_PAST_TALLY_H_
-#define STRATA_ENGINE_KEEP_READ_PAST_TALLY_H_
+#pragma once
 
 #include <optional>
 #include <set>
@@ -59,5 +58,3 @@ class PastTally {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEEP_READ_PAST_TALLY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_READ_RECENT_ROWS_H_
-#define STRATA_ENGINE_KEEP_READ_RECENT_ROWS_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -70,5 +69,3 @@ class RecentRows {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEEP_READ_RECENT_ROWS_H_

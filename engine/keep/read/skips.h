@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_READ_SKIPS_H_
-#define STRATA_ENGINE_KEEP_READ_SKIPS_H_
+#pragma once
 
 #include <cstdint>
 
@@ -36,5 +35,3 @@ StatusOr<Revision> LastSkippedTo(const Store& store);
 StatusOr<Revision> LastSkippedTo(const View& view);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEEP_READ_SKIPS_H_

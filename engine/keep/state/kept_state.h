@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_STATE_KEPT_STATE_H_
-#define STRATA_ENGINE_KEEP_STATE_KEPT_STATE_H_
+#pragma once
 
 #include <memory>
 #include <optional>
@@ -97,5 +96,3 @@ class KeptState {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEEP_STATE_KEPT_STATE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_STATE_KEPT_TRIMS_H_
-#define STRATA_ENGINE_KEEP_STATE_KEPT_TRIMS_H_
+#pragma once
 
 #include <cstdint>
 #include <optional>
@@ -36,5 +35,3 @@ StatusOr<std::optional<keep::Cut>> CutBySize(const KeptState& kept,
                                              uint64_t max_bytes);
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEEP_STATE_KEPT_TRIMS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_WORK_KEPT_HISTORY_H_
-#define STRATA_ENGINE_KEEP_WORK_KEPT_HISTORY_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -165,5 +164,3 @@ class KeptHistory {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEEP_WORK_KEPT_HISTORY_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_ENGINE_KEEP_WORK_KEPT_STEP_H_
-#define STRATA_ENGINE_KEEP_WORK_KEPT_STEP_H_
+#pragma once
 
 #include <functional>
 #include <span>
@@ -178,5 +177,3 @@ class KeptStep {
 };
 
 }  // namespace strata::engine
-
-#endif  // STRATA_ENGINE_KEEP_WORK_KEPT_STEP_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_LEADERSHIP_BATCH_PACE_H_
-#define STRATA_RAFT_SHELL_LEADERSHIP_BATCH_PACE_H_
+#pragma once
 
 #include <chrono>
 #include <cstddef>
@@ -75,5 +74,3 @@ class ReadPace {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_LEADERSHIP_BATCH_PACE_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_LEADERSHIP_DISK_WATCH_H_
-#define STRATA_RAFT_SHELL_LEADERSHIP_DISK_WATCH_H_
+#pragma once
 
 #include <optional>
 
@@ -38,5 +37,3 @@ class DiskWatch {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_LEADERSHIP_DISK_WATCH_H_

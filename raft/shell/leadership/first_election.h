@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_LEADERSHIP_FIRST_ELECTION_H_
-#define STRATA_RAFT_SHELL_LEADERSHIP_FIRST_ELECTION_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -45,5 +44,3 @@ class FirstElection {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_LEADERSHIP_FIRST_ELECTION_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_LEADERSHIP_LEADER_TRANSFER_H_
-#define STRATA_RAFT_SHELL_LEADERSHIP_LEADER_TRANSFER_H_
+#pragma once
 
 #include <functional>
 #include <optional>
@@ -40,5 +39,3 @@ class LeaderTransfer {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_LEADERSHIP_LEADER_TRANSFER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_LEADERSHIP_LOG_HOLDS_H_
-#define STRATA_RAFT_SHELL_LEADERSHIP_LOG_HOLDS_H_
+#pragma once
 
 #include <chrono>
 #include <cstdint>
@@ -52,5 +51,3 @@ class LogHolds {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_LEADERSHIP_LOG_HOLDS_H_

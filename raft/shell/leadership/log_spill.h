@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_LEADERSHIP_LOG_SPILL_H_
-#define STRATA_RAFT_SHELL_LEADERSHIP_LOG_SPILL_H_
+#pragma once
 
 #include <cstdint>
 #include <deque>
@@ -82,5 +81,3 @@ class LogSpill {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_LEADERSHIP_LOG_SPILL_H_

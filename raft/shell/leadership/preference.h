@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_LEADERSHIP_PREFERENCE_H_
-#define STRATA_RAFT_SHELL_LEADERSHIP_PREFERENCE_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -78,5 +77,3 @@ class LeaderPreference {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_LEADERSHIP_PREFERENCE_H_

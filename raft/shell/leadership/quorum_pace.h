@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_LEADERSHIP_QUORUM_PACE_H_
-#define STRATA_RAFT_SHELL_LEADERSHIP_QUORUM_PACE_H_
+#pragma once
 
 #include <chrono>
 #include <optional>
@@ -39,5 +38,3 @@ class QuorumPace {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_LEADERSHIP_QUORUM_PACE_H_

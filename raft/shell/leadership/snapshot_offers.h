@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_LEADERSHIP_SNAPSHOT_OFFERS_H_
-#define STRATA_RAFT_SHELL_LEADERSHIP_SNAPSHOT_OFFERS_H_
+#pragma once
 
 #include <chrono>
 #include <functional>
@@ -43,5 +42,3 @@ class SnapshotOffers {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_LEADERSHIP_SNAPSHOT_OFFERS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_TESTING_FAKES_H_
-#define STRATA_RAFT_SHELL_TESTING_FAKES_H_
+#pragma once
 
 #include <deque>
 #include <functional>
@@ -129,5 +128,3 @@ class FakeMachine final : public Machine {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_TESTING_FAKES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_RAFT_SHELL_TESTING_REPLICA_FIXTURE_H_
-#define STRATA_RAFT_SHELL_TESTING_REPLICA_FIXTURE_H_
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -293,5 +292,3 @@ class ReplicaTest : public testing::Test {
 };
 
 }  // namespace strata::raft
-
-#endif  // STRATA_RAFT_SHELL_TESTING_REPLICA_FIXTURE_H_

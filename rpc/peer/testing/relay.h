@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_TESTING_RELAY_H_
-#define STRATA_RPC_PEER_TESTING_RELAY_H_
+#pragma once
 
 #include <atomic>
 #include <condition_variable>
@@ -61,5 +60,3 @@ class Relay {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_TESTING_RELAY_H_

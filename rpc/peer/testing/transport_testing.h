@@ -1,5 +1,4 @@
-#ifndef STRATA_RPC_PEER_TESTING_TRANSPORT_TESTING_H_
-#define STRATA_RPC_PEER_TESTING_TRANSPORT_TESTING_H_
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -126,5 +125,3 @@ class TransportTest : public testing::Test {
 };
 
 }  // namespace strata::rpc::peer
-
-#endif  // STRATA_RPC_PEER_TESTING_TRANSPORT_TESTING_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_SEED_SEED_H_
-#define STRATA_SERVER_REPLICATION_SEED_SEED_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -46,5 +45,3 @@ StatusOr<Seeded> SeedLog(engine::Backend* database, Replication* log,
                          const SeedOptions& options);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_SEED_SEED_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_SHARED_ENTRY_IDS_H_
-#define STRATA_SERVER_REPLICATION_SHARED_ENTRY_IDS_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -36,5 +35,3 @@ class SharedEntryIds final : public EntryIds {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_SHARED_ENTRY_IDS_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_SHARED_ENVELOPE_H_
-#define STRATA_SERVER_REPLICATION_SHARED_ENVELOPE_H_
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -54,5 +53,3 @@ StatusOr<Envelope> DecodeEnvelope(const Replication::Entry& entry,
 std::string SharedEntryName(LogIndex index);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_SHARED_ENVELOPE_H_

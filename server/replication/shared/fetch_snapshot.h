@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_SHARED_FETCH_SNAPSHOT_H_
-#define STRATA_SERVER_REPLICATION_SHARED_FETCH_SNAPSHOT_H_
+#pragma once
 
 #include <string>
 
@@ -21,5 +20,3 @@ StatusOr<LogState> FetchDatabase(Replication* log, const NodeDeps& world,
 Status RemoveFetched(Env* env, const std::string& snap_directory);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_SHARED_FETCH_SNAPSHOT_H_

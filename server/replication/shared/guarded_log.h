@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_SHARED_GUARDED_LOG_H_
-#define STRATA_SERVER_REPLICATION_SHARED_GUARDED_LOG_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -59,5 +58,3 @@ class GuardedLog final : public Replication {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_SHARED_GUARDED_LOG_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_SHARED_LEASE_CLOCKS_H_
-#define STRATA_SERVER_REPLICATION_SHARED_LEASE_CLOCKS_H_
+#pragma once
 
 #include <cstddef>
 #include <cstdint>
@@ -70,5 +69,3 @@ class LeaseClocks {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_SHARED_LEASE_CLOCKS_H_

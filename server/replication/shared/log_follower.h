@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_SHARED_LOG_FOLLOWER_H_
-#define STRATA_SERVER_REPLICATION_SHARED_LOG_FOLLOWER_H_
+#pragma once
 
 #include <cstddef>
 #include <deque>
@@ -97,5 +96,3 @@ class LogFollower {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_SHARED_LOG_FOLLOWER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_SHARED_LOG_TRIMMER_H_
-#define STRATA_SERVER_REPLICATION_SHARED_LOG_TRIMMER_H_
+#pragma once
 
 #include <cstdint>
 
@@ -52,5 +51,3 @@ class LogTrimmer {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_SHARED_LOG_TRIMMER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_SHARED_READ_BARRIER_H_
-#define STRATA_SERVER_REPLICATION_SHARED_READ_BARRIER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -53,5 +52,3 @@ class ReadBarrier {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_SHARED_READ_BARRIER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_SHARED_READ_ENTRIES_H_
-#define STRATA_SERVER_REPLICATION_SHARED_READ_ENTRIES_H_
+#pragma once
 
 #include <cstdint>
 #include <vector>
@@ -44,5 +43,3 @@ struct ReadOutcome {
 ReadOutcome ReadEntries(Replication* log, const ReadPlan& plan);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_SHARED_READ_ENTRIES_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_SHARED_ROSTER_H_
-#define STRATA_SERVER_REPLICATION_SHARED_ROSTER_H_
+#pragma once
 
 #include <atomic>
 #include <cstdint>
@@ -111,5 +110,3 @@ class Roster {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_SHARED_ROSTER_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_SHARED_SHARED_CONTEXT_H_
-#define STRATA_SERVER_REPLICATION_SHARED_SHARED_CONTEXT_H_
+#pragma once
 
 #include <algorithm>
 #include <atomic>
@@ -224,5 +223,3 @@ class CallThread {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_SHARED_SHARED_CONTEXT_H_

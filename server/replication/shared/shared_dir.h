@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_SHARED_SHARED_DIR_H_
-#define STRATA_SERVER_REPLICATION_SHARED_SHARED_DIR_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -28,5 +27,3 @@ StatusOr<DataDir> OpenSharedDir(
 uint64_t RandomId(const NodeDeps& world);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_SHARED_SHARED_DIR_H_

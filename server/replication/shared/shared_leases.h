@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_SHARED_SHARED_LEASES_H_
-#define STRATA_SERVER_REPLICATION_SHARED_SHARED_LEASES_H_
+#pragma once
 
 #include <atomic>
 #include <cstddef>
@@ -107,5 +106,3 @@ class SharedLeases final : public LeaseKeeper {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_SHARED_SHARED_LEASES_H_

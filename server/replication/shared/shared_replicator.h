@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_SHARED_SHARED_REPLICATOR_H_
-#define STRATA_SERVER_REPLICATION_SHARED_SHARED_REPLICATOR_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -127,5 +126,3 @@ class SharedReplicator final : public Replicator {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_SHARED_SHARED_REPLICATOR_H_

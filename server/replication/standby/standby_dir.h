@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_STANDBY_STANDBY_DIR_H_
-#define STRATA_SERVER_REPLICATION_STANDBY_STANDBY_DIR_H_
+#pragma once
 
 #include <string>
 
@@ -39,5 +38,3 @@ StatusOr<DataDir> OpenStandbyDir(const NodeOptions& options,
                                  const NodeDeps& world);
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_STANDBY_STANDBY_DIR_H_

@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_STANDBY_STANDBY_REPLICATOR_H_
-#define STRATA_SERVER_REPLICATION_STANDBY_STANDBY_REPLICATOR_H_
+#pragma once
 
 #include <atomic>
 #include <cstddef>
@@ -108,5 +107,3 @@ class StandbyReplicator final : public Replicator {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_STANDBY_STANDBY_REPLICATOR_H_

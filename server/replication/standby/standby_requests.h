@@ -1,5 +1,4 @@
-#ifndef STRATA_SERVER_REPLICATION_STANDBY_STANDBY_REQUESTS_H_
-#define STRATA_SERVER_REPLICATION_STANDBY_STANDBY_REQUESTS_H_
+#pragma once
 
 #include <cstdint>
 #include <functional>
@@ -48,5 +47,3 @@ class StandbyLeases final : public LeaseKeeper {
 };
 
 }  // namespace strata::server
-
-#endif  // STRATA_SERVER_REPLICATION_STANDBY_STANDBY_REQUESTS_H_
