@@ -140,21 +140,21 @@ test-all: setup ## Every test and check, and the storage code with sanitizers.
 
 test-upgrade: setup programs ## Upgrades from the real previous releases, and back: ARGS='-k OnRaft'
 	@releases=$$(BAZEL='$(BAZEL)' tools/previous_releases) && \
-	  /usr/bin/python3 -B tests/upgrade/kept_test.py bazel-bin/cmd $$releases && \
-	  /usr/bin/python3 -B tests/upgrade/upgrade_test.py bazel-bin/cmd $$releases $(ARGS)
+	  /usr/bin/python3 -B tests/releases/upgrade/kept_test.py bazel-bin/cmd $$releases && \
+	  /usr/bin/python3 -B tests/releases/upgrade/upgrade_test.py bazel-bin/cmd $$releases $(ARGS)
 
 soak: setup ## Property tests, model tests and simulators on fresh seeds: MINUTES=30
 	@$(BAZEL) build $(CALM) $(FLAGS) //engine/btree:btree_test //engine:index_file_test \
-	  //engine:store_model_test //tests/api:api_test //tests/archive:model_test \
-	  //raft:random_test //tests/group:simulation_test //tests/sim //tests/sim:client_test \
-	  //tests/faults:sweep_test //tests/whole //tests/whole:processes_test
+	  //engine:store_model_test //tests/library/api:api_test //tests/backup/archive:model_test \
+	  //raft:random_test //tests/group:simulation_test //tests/correctness/sim //tests/correctness/sim:client_test \
+	  //tests/correctness/faults:sweep_test //tests/correctness/whole //tests/correctness/whole:processes_test
 	@python3 tools/soak.py '$(MINUTES)'
 
 test-arm64: setup ## The engine, the log and the programs for arm64, under qemu-user.
 	@tools/setup arm64
 	@$(BAZEL) build $(CALM) $(FLAGS) --config=arm64 //cmd:static_programs //packaging:image_programs
 	@$(BAZEL) test $(CALM) $(FLAGS) --config=arm64 //engine/... //wal/...
-	@$(BAZEL) test $(CALM) $(FLAGS) //tests/packages:arm64_test \
+	@$(BAZEL) test $(CALM) $(FLAGS) //tests/releases/packages:arm64_test \
 	  $(foreach program,$(call for_arm64,$(STATIC_PROGRAMS) $(IMAGE_PROGRAMS)),--test_arg=$(abspath $(program)))
 
 bench: setup ## The benchmarks, next to etcd and the bare disk: ARGS='--rounds 5'

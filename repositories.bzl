@@ -2,13 +2,13 @@
 
 def _stub_impl(ctx):
     # By its path, for .bazelignore says that there is no package of ours.
-    folder = ctx.path(Label("//:WORKSPACE")).dirname.get_child("third_party").get_child("bazel")
+    folder = ctx.path(Label("//:WORKSPACE")).dirname.get_child("tools").get_child("third_party").get_child("bazel")
     for file in folder.get_child(ctx.attr.stub).readdir():
         ctx.symlink(file, file.basename)
 
 _stub = repository_rule(
     implementation = _stub_impl,
-    attrs = {"stub": attr.string(doc = "A folder of third_party/bazel.")},
+    attrs = {"stub": attr.string(doc = "A folder of tools/third_party/bazel.")},
     local = True,
 )
 

@@ -72,7 +72,7 @@ inline constexpr int kMaxPendingRevokes = 1000;
 // Keys that a range examines before it briefly releases the index.
 inline constexpr uint64_t kRangeChunkKeys = 1000;
 // Revisions that a compaction has in memory at a time, at least: see
-// engine/work/compactor.h.
+// engine/background/compactor.h.
 inline constexpr uint64_t kCompactionStage = 256 << 10;
 
 // Applied entries between raft snapshots. --snapshot-count

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from typing import Any
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TOP / "tests/kubernetes"), str(TOP / "tests/harness")]
+sys.path[:0] = [str(TOP / "tests/releases/kubernetes"), str(TOP / "tests/harness")]
 
 containers: Any = importlib.import_module("containers")
 ControlPlane: Any = importlib.import_module("control_plane").ControlPlane

@@ -22,8 +22,8 @@
 #include "base/status.h"
 #include "bench/measure/histogram.h"
 #include "bench/print_json.h"
-#include "cmd/line/parse.h"
-#include "cmd/line/process.h"
+#include "base/cli/parse.h"
+#include "base/cli/process.h"
 #include "strata/db.h"
 #include "strata/postgres.h"
 

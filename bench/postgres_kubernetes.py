@@ -13,7 +13,7 @@ from typing import Any
 from tables import table
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TOP / "tests/harness"), str(TOP / "tests/postgres")]
+sys.path[:0] = [str(TOP / "tests/harness"), str(TOP / "tests/replication/postgres")]
 cluster: Any = importlib.import_module("cluster")
 instance: Any = importlib.import_module("instance")
 postgres: Any = importlib.import_module("postgres")

@@ -16,7 +16,7 @@ from typing import Any
 from tables import table
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TOP / "tests/harness"), str(TOP / "tests/postgres")]
+sys.path[:0] = [str(TOP / "tests/harness"), str(TOP / "tests/replication/postgres")]
 postgres: Any = importlib.import_module("postgres")
 instance: Any = importlib.import_module("instance")
 

@@ -19,7 +19,7 @@
 #include "engine/backends/mem_backend.h"
 #include "engine/index/key_index.h"
 #include "engine/store/store.h"
-#include "server/node/replaceable_store.h"
+#include "node/replaceable_store.h"
 
 namespace strata {
 namespace {

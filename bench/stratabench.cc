@@ -19,10 +19,10 @@
 #include "bench/history/command.h"
 #include "bench/keep/command.h"
 #include "bench/raft/command.h"
-#include "cmd/line/completion.h"
-#include "cmd/line/help.h"
-#include "cmd/line/parse.h"
-#include "cmd/line/process.h"
+#include "base/cli/completion.h"
+#include "base/cli/help.h"
+#include "base/cli/parse.h"
+#include "base/cli/process.h"
 #include "strata/version.h"
 
 namespace strata::bench {

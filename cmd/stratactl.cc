@@ -8,7 +8,7 @@
 
 #include "base/env.h"
 #include "cmd/ctl/ctl.h"
-#include "cmd/line/process.h"
+#include "base/cli/process.h"
 
 namespace {
 

@@ -18,8 +18,8 @@
 #include "cmd/daemon/proxy_commands.h"
 #include "cmd/daemon/serve.h"
 #include "cmd/daemon/signals.h"
-#include "cmd/line/process.h"
-#include "server/state/removed.h"
+#include "base/cli/process.h"
+#include "node/state/removed.h"
 
 namespace {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/env.h"
-#include "cmd/line/process.h"
+#include "base/cli/process.h"
 #include "cmd/utl/utl.h"
 
 int main(int argc, char** argv) {

@@ -34,7 +34,7 @@ enum class Table : uint8_t {
   kTimes,      // "strataTimes": engine/index/format.md
   kDeadlines,  // "strataDeadlines"
   kLimits,     // "strataLimits"
-  kKept,       // "strataKept": engine/keep/format.md
+  kKept,       // "strataKept": engine/history/format.md
 };
 inline constexpr int kEtcdTableCount = 10;
 inline constexpr int kTableCount = 14;

@@ -18,7 +18,7 @@
 
 namespace strata::engine {
 
-class CacheBudget;  // engine/cache_budget.h
+class CacheBudget;  // engine/history/cache_budget.h
 class IndexFile;
 class IndexFileOpener;  // engine/store/index_files.h
 

@@ -1,7 +1,7 @@
 """Finds the shared libraries and the licenses that go into the image with its programs.
 
 The libraries of this machine's architecture are the installed ones, with the C++ runtime of the programs' compiler.
-Those of another are in third_party/ARCHITECTURE/image, where tools/arm64_libraries unpacks them.
+Those of another are in tools/third_party/ARCHITECTURE/image, where tools/arm64_libraries unpacks them.
 """
 import pathlib
 import platform
@@ -43,7 +43,7 @@ def _available(architecture: str) -> dict[str, pathlib.Path]:
         files = map(pathlib.Path, listed.splitlines())
     else:
         # In the source tree, also if this file is a link in a test's runfiles.
-        root = pathlib.Path(__file__).resolve().parents[1] / "third_party" / architecture / "image"
+        root = pathlib.Path(__file__).resolve().parents[1] / "tools/third_party" / architecture / "image"
         if not root.is_dir():
             sys.exit(f"the image's libraries for {architecture} are missing; run tools/setup {architecture}")
         files = root.rglob("*.so*")

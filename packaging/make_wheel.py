@@ -16,7 +16,7 @@ import zipfile
 
 TOP = pathlib.Path(__file__).absolute().parents[1]
 SONAME = "libstrata-c.so.1"
-# The Debian packages whose code is in the library (bindings/c/BUILD.bazel), as patterns.
+# The Debian packages whose code is in the library (library/c/BUILD.bazel), as patterns.
 LINKED_IN = ("libprotobuf-dev", "libleveldb-dev", "libsnappy-dev", "libnghttp2-dev", "libc-ares-dev", "libzstd-dev",
              "libboost1.*-dev", "nlohmann-json3-dev", "libstdc++6")
 

@@ -27,9 +27,9 @@ def compile_module(folder: pathlib.Path, python: str, options: list[str]) -> Non
         "-DCMAKE_BUILD_TYPE=Release", f"-DCMAKE_CXX_FLAGS_RELEASE={RELEASE_FLAGS}", *options)
     package = folder / "python/strata"
     shutil.rmtree(package, ignore_errors=True)
-    shutil.copytree(TOP / "bindings/python/strata", package, ignore=shutil.ignore_patterns("__pycache__"))
+    shutil.copytree(TOP / "library/python/strata", package, ignore=shutil.ignore_patterns("__pycache__"))
     headers = [TOP / "include/strata" / name for name in ("c.h", "c_keep.h", "c_history.h", "c_repair.h", "c_undo.h")]
-    run(python, TOP / "bindings/python/generate_ffi.py", *headers, package / "_ffi.py")
+    run(python, TOP / "library/python/generate_ffi.py", *headers, package / "_ffi.py")
     jobs = os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL") or str(len(os.sched_getaffinity(0)))
     run("cmake", "--build", folder, "--parallel", jobs)
     shutil.copy(folder / "_core.abi3.so", package)

@@ -61,7 +61,7 @@ struct Message {
   // In a rejection: the highest index at which the logs may match (paper 5.3).
   LogIndex reject_hint = {};
   std::string context = {};
-  // Strata only, and ignored by raft: server/lineage/greeting.h.
+  // Strata only, and ignored by raft: node/cluster/lineage/greeting.h.
   std::string greeting = {};
 
   friend bool operator==(const Message&, const Message&) = default;

@@ -9,7 +9,7 @@
 #include "gtest/gtest.h"
 #include "raft/testing/cluster_testing.h"
 #include "raft/testing/raft_testing.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 
 namespace strata::raft {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "gtest/gtest.h"
 #include "raft/testing/random_schedule_testing.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 
 // bazel run //raft:random_test -- --first=N --seeds=N --steps=N
 namespace strata::raft {

@@ -15,7 +15,7 @@ std::string Bytes(std::string_view hex) {
 }
 
 // The bytes below are from the log of an etcd 3.4.23 member;
-// tests/logs/etcd_log_test.py compares a whole log.
+// tests/server/logs/etcd_log_test.py compares a whole log.
 TEST(EntryTest, BytesOfEtcd) {
   const Entry first{.term = Term(2), .index = LogIndex(2)};
   EXPECT_EQ(ToHex(EncodeEntry(first)), "080010021802");

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "db/author.h"
+#include "library/db/author.h"
 #include "strata/transaction.h"
 #include "strata/client.h"
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/status.h"
-#include "db/lock_queue.h"
+#include "node/common/lock_queue.h"
 #include "recipes/queue_place.h"
 
 namespace strata {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "db/lock_queue.h"
+#include "node/common/lock_queue.h"
 #include "recipes/session_core.h"
 #include "strata/txn.h"
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/status.h"
-#include "db/forwarding_db.h"
-#include "engine/keep_requests.h"
+#include "library/db/forwarding_db.h"
+#include "engine/history/keep_requests.h"
 #include "engine/key_bounds.h"
 #include "recipes/at_once.h"
 #include "recipes/prefix_codec.h"

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "db/key_intervals.h"
-#include "engine/history_gap.h"
+#include "library/db/key_intervals.h"
+#include "engine/history/history_gap.h"
 #include "engine/key_bounds.h"
 #include "recipes/prefix_codec.h"
 #include "strata/sources.h"

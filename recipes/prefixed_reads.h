@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <string_view>
 
-#include "db/reads.h"
+#include "library/db/reads.h"
 #include "strata/db.h"
 
 // The views and changes of a prefixed Db. They wrap those of the underlying Db,

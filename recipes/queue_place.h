@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "db/lock_queue.h"
+#include "node/common/lock_queue.h"
 #include "strata/session.h"
 #include "recipes/session_core.h"
 #include "strata/txn.h"

@@ -5,7 +5,7 @@
 #include "base/loop.h"
 #include "base/random.h"
 #include "base/status.h"
-#include "db/session_lease.h"
+#include "library/db/session_lease.h"
 #include "recipes/session_core.h"
 
 namespace strata {

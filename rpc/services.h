@@ -16,8 +16,8 @@
 #include "rpc/auth/auth_service.h"
 #include "rpc/locks/election_service.h"
 #include "rpc/locks/lock_service.h"
-#include "server/load/read_pool.h"
-#include "server/node/node.h"
+#include "node/limits/load/read_pool.h"
+#include "node/node.h"
 
 // A member's v3 API services, independent of the transport. Thread-safe: they
 // share only the node. A request lives on an arena, which its handler may also

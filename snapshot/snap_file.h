@@ -59,7 +59,7 @@ struct MemberRecord {
   MemberId id = {};
   std::vector<std::string> peer_urls = {};
   bool is_learner = false;
-  // Marks a learner that was added as a voter (server/state/new_voter.h). etcd
+  // Marks a learner that was added as a voter (node/state/new_voter.h). etcd
   // ignores this field.
   bool becomes_voter = false;
   std::string name = {};  // empty until it has started

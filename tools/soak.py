@@ -12,7 +12,7 @@ import subprocess
 import sys
 import time
 
-PROCESSES = "/usr/bin/python3 -B tests/whole/processes_test.py bazel-bin/tests/whole/processes bazel-bin/cmd/stratad"
+PROCESSES = "/usr/bin/python3 -B tests/correctness/whole/processes_test.py bazel-bin/tests/whole/processes bazel-bin/cmd/stratad"
 # Shell commands, each a few seconds long. {seed} determines all that a run does, except for the timing of processes.
 SUITES = {
     "btree": "RC_PARAMS=seed={seed} bazel-bin/engine/btree/btree_test --gtest_filter='*Property.*'",

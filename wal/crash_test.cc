@@ -13,7 +13,7 @@
 
 #include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 #include "wal/wal.h"
 #include "wal/wal_suite.h"
 

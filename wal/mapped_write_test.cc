@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "base/posix/append_window.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 #include "wal/format.h"
 #include "wal/tail.h"
 #include "wal/unsynced_log.h"

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/testing/fake_env.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 #include "wal/format.h"
 #include "wal/log_files.h"
 #include "wal/wal.h"

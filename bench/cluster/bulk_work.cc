@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "bench/measure/clock.h"
-#include "client/store/codec.h"
+#include "rpc/channel/codec.h"
 #include "engine/btree/zstd/codec.h"
 
 namespace strata::bench {

@@ -11,7 +11,7 @@
 
 #include "base/mutex.h"
 #include "base/status.h"
-#include "client/channel.h"
+#include "rpc/channel/channel.h"
 
 // A backup, and the floors of the operations that move a whole database: the
 // disk's speed and the codec's.

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/channel.h"
+#include "rpc/channel/channel.h"
 
 namespace strata::bench {
 namespace {

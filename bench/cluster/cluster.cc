@@ -12,8 +12,8 @@
 #include "bench/cluster/messages.h"
 #include "bench/measure/format.h"
 #include "bench/measure/process_stat.h"
-#include "client/refusals.h"
-#include "client/store/codec.h"
+#include "rpc/channel/refusals.h"
+#include "rpc/channel/codec.h"
 
 namespace strata::bench {
 namespace {

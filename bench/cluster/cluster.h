@@ -17,7 +17,7 @@
 #include "bench/cluster/servers.h"
 #include "bench/driver/target.h"
 #include "bench/measure/monitor.h"
-#include "client/channel.h"
+#include "rpc/channel/channel.h"
 
 namespace strata::bench {
 

@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "bench/measure/format.h"
 #include "cmd/ctl/command.h"
-#include "cmd/line/process.h"
+#include "base/cli/process.h"
 
 namespace strata::bench {
 namespace {

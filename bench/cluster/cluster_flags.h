@@ -8,7 +8,7 @@
 #include "bench/cluster/cluster.h"
 #include "bench/commands/flag_use.h"
 #include "cmd/ctl/settings.h"
-#include "cmd/line/flags.h"
+#include "base/cli/flags.h"
 
 namespace strata::bench {
 

@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "bench/cluster/messages.h"
-#include "client/store/codec.h"
+#include "rpc/channel/codec.h"
 
 namespace strata::bench {
 namespace {

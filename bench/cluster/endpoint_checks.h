@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "client/channel.h"
+#include "rpc/channel/channel.h"
 
 namespace strata::bench {
 

@@ -12,7 +12,7 @@
 #include "base/wire.h"
 #include "bench/cluster/messages.h"
 #include "bench/measure/histogram.h"
-#include "client/store/codec.h"
+#include "rpc/channel/codec.h"
 #include "rpc/api/history_call.h"
 #include "rpc/api/keep_call.h"
 

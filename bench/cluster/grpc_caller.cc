@@ -13,9 +13,9 @@
 #include "base/etcd_errors.h"
 #include "base/wire.h"
 #include "bench/cluster/caller.h"
-#include "client/channel.h"
-#include "client/refusals.h"
-#include "client/store/codec.h"
+#include "rpc/channel/channel.h"
+#include "rpc/channel/refusals.h"
+#include "rpc/channel/codec.h"
 #include "rpc/net/endpoint.h"
 
 namespace strata::bench {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "client/store/codec.h"
+#include "rpc/channel/codec.h"
 
 namespace strata::bench {
 namespace {

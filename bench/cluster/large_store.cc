@@ -20,7 +20,7 @@
 #include "bench/cluster/steady_writes.h"
 #include "bench/measure/format.h"
 #include "bench/measure/process_stat.h"
-#include "client/store/codec.h"
+#include "rpc/channel/codec.h"
 
 namespace strata::bench {
 namespace {

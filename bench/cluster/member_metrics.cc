@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <numeric>
 
-#include "client/http2_connector.h"
+#include "rpc/channel/http2_connector.h"
 #include "rpc/net/endpoint.h"
 
 namespace strata::bench {

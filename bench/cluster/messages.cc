@@ -7,7 +7,7 @@
 #include "base/random.h"
 #include "base/strings.h"
 #include "base/text.h"
-#include "client/store/codec.h"
+#include "rpc/channel/codec.h"
 
 namespace strata::bench {
 namespace {

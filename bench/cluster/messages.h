@@ -9,7 +9,7 @@
 #include "bench/cluster/objects.h"
 
 // The load's requests and responses in protobuf's wire format
-// (proto/rpc.proto). The generator may share its cores with the servers, so a
+// (node/proto/rpc.proto). The generator may share its cores with the servers, so a
 // value is copied once into its request, and never out of a response.
 namespace strata::bench {
 

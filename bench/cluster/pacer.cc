@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "bench/cluster/messages.h"
 #include "bench/measure/format.h"
-#include "client/refusals.h"
+#include "rpc/channel/refusals.h"
 
 namespace strata::bench {
 namespace {

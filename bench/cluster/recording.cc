@@ -17,8 +17,8 @@
 #include "base/random.h"
 #include "bench/cluster/endpoint_checks.h"
 #include "bench/cluster/messages.h"
-#include "client/channel.h"
-#include "client/store/codec.h"
+#include "rpc/channel/channel.h"
+#include "rpc/channel/codec.h"
 
 namespace strata::bench {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "bench/cluster/messages.h"
 #include "bench/measure/format.h"
-#include "client/store/codec.h"
+#include "rpc/channel/codec.h"
 
 namespace strata::bench {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "base/crc32c.h"
 #include "base/text.h"
-#include "client/store/codec.h"
+#include "rpc/channel/codec.h"
 
 namespace strata::bench {
 namespace {

@@ -13,7 +13,7 @@
 #include "bench/cluster/node_search.h"
 #include "bench/cluster/pacer.h"
 #include "bench/cluster/recording.h"
-#include "client/store/codec.h"
+#include "rpc/channel/codec.h"
 #include "engine/btree/zstd/codec.h"
 
 namespace strata::bench {

@@ -6,7 +6,7 @@
 
 #include "bench/commands/flag_use.h"
 #include "bench/measure/monitor.h"
-#include "cmd/line/command.h"
+#include "base/cli/command.h"
 
 namespace strata::bench {
 

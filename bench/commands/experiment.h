@@ -7,8 +7,8 @@
 #include "base/status.h"
 #include "bench/commands/context.h"
 #include "bench/measure/result.h"
-#include "cmd/line/flags.h"
-#include "cmd/line/outcome.h"
+#include "base/cli/flags.h"
+#include "base/cli/outcome.h"
 
 namespace strata::bench {
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/status.h"
-#include "cmd/line/flags.h"
+#include "base/cli/flags.h"
 
 namespace strata::bench {
 

@@ -13,7 +13,7 @@
 #include "bench/engines/suite_data.h"
 #include "bench/measure/format.h"
 #include "bench/measure/process_stat.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

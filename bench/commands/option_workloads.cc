@@ -8,7 +8,7 @@
 #include "bench/measure/format.h"
 #include "bench/report/summary.h"
 #include "bench/report/verdicts.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

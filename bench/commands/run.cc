@@ -15,7 +15,7 @@
 #include "bench/engines/records_suite.h"
 #include "bench/engines/suite_rows.h"
 #include "bench/report/verdicts.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

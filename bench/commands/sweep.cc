@@ -16,7 +16,7 @@
 #include "bench/engines/embedded_suite.h"
 #include "bench/engines/engines.h"
 #include "bench/report/verdicts.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

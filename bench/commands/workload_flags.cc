@@ -21,7 +21,7 @@
 #include "bench/measure/process_stat.h"
 #include "bench/report/text_report.h"
 #include "bench/workloads/workload_file.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

@@ -12,7 +12,7 @@
 #include "bench/measure/result.h"
 #include "bench/workloads/records.h"
 #include "bench/workloads/spec.h"
-#include "cmd/line/flags.h"
+#include "base/cli/flags.h"
 
 namespace strata::bench {
 

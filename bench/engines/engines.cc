@@ -16,7 +16,7 @@
 #include "bench/engines/strata_store.h"
 #include "bench/measure/format.h"
 #include "bench/measure/process_stat.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 #include "strata/version.h"
 
 namespace strata::bench {

@@ -9,7 +9,7 @@
 #include "base/env.h"
 #include "bench/measure/format.h"
 #include "bench/workloads/workload_file.h"
-#include "cmd/line/flags.h"
+#include "base/cli/flags.h"
 
 namespace strata::bench {
 namespace {

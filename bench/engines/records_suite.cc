@@ -21,7 +21,7 @@
 #include "bench/engines/suite_reads.h"
 #include "bench/measure/process_stat.h"
 #include "bench/measure/statistics.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

@@ -7,8 +7,8 @@
 #include "base/byte_size.h"
 #include "base/text.h"
 #include "bench/workloads/workload_file.h"
-#include "cmd/line/flags.h"
-#include "cmd/text/strings.h"
+#include "base/cli/flags.h"
+#include "base/cli/strings.h"
 #include "strata/db.h"
 
 namespace strata::bench {

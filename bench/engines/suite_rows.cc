@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "bench/measure/format.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

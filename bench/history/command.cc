@@ -11,7 +11,7 @@
 #include "bench/commands/workload_flags.h"
 #include "bench/engines/engines.h"
 #include "bench/history/round.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "bench/report/summary.h"
-#include "cmd/text/encoding.h"
+#include "base/cli/encoding.h"
 
 namespace strata::bench {
 namespace {

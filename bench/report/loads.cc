@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/text.h"
-#include "cmd/line/numbers.h"
-#include "cmd/text/strings.h"
+#include "base/cli/numbers.h"
+#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

@@ -9,7 +9,7 @@
 #include "bench/measure/statistics.h"
 #include "bench/report/loads.h"
 #include "bench/report/summary.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

@@ -12,7 +12,7 @@
 #include "base/posix/pipes.h"
 #include "base/text.h"
 #include "bench/measure/format.h"
-#include "cmd/text/row_reader.h"
+#include "extras/imports/row_reader.h"
 
 namespace strata::bench {
 namespace {

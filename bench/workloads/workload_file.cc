@@ -15,9 +15,9 @@
 #include "base/text.h"
 #include "bench/workloads/properties.h"
 #include "bench/workloads/ycsb.h"
-#include "cmd/text/encoding.h"
-#include "cmd/text/strings.h"
-#include "cmd/text/yaml.h"
+#include "base/cli/encoding.h"
+#include "base/cli/strings.h"
+#include "cmd/common/yaml.h"
 
 namespace strata::bench {
 namespace {

@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "bench/measure/format.h"
 #include "bench/workloads/workload_file.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

@@ -6,7 +6,7 @@
 #include "base/status.h"
 #include "bench/workloads/properties.h"
 #include "bench/workloads/spec.h"
-#include "cmd/text/yaml.h"
+#include "cmd/common/yaml.h"
 
 namespace strata::bench {
 

@@ -10,8 +10,8 @@
 
 #include "base/bytes.h"
 #include "base/strings.h"
-#include "cmd/line/confirm.h"
-#include "cmd/text/encoding.h"
+#include "base/cli/confirm.h"
+#include "base/cli/encoding.h"
 #include "strata/client.h"
 
 namespace strata::ctl {

@@ -13,12 +13,12 @@
 #include "base/env.h"
 #include "base/loop.h"
 #include "base/status.h"
-#include "client/channel.h"
+#include "rpc/channel/channel.h"
 #include "cmd/ctl/contexts.h"
 #include "cmd/ctl/line.h"
 #include "cmd/ctl/output/output.h"
-#include "cmd/line/outcome.h"
-#include "cmd/text/strings.h"
+#include "base/cli/outcome.h"
+#include "base/cli/strings.h"
 #include "strata/client_options.h"
 
 namespace strata {

@@ -11,9 +11,9 @@
 #include <system_error>
 
 #include "base/text.h"
-#include "cmd/text/encoding.h"
-#include "cmd/text/strings.h"
-#include "cmd/text/yaml.h"
+#include "base/cli/encoding.h"
+#include "base/cli/strings.h"
+#include "cmd/common/yaml.h"
 
 namespace strata::ctl {
 namespace {

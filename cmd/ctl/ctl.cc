@@ -12,8 +12,8 @@
 #include "cmd/ctl/line.h"
 #include "cmd/ctl/settings.h"
 #include "cmd/daemon/flags/logger.h"
-#include "cmd/line/completion.h"
-#include "cmd/line/help.h"
+#include "base/cli/completion.h"
+#include "base/cli/help.h"
 
 namespace strata::ctl {
 namespace {

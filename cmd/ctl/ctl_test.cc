@@ -10,7 +10,7 @@
 #include "base/testing/fake_env.h"
 #include "cmd/ctl/line.h"
 #include "cmd/ctl/settings.h"
-#include "cmd/line/outcome.h"
+#include "base/cli/outcome.h"
 
 namespace strata::ctl {
 namespace {

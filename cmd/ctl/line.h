@@ -1,7 +1,7 @@
 #pragma once
 
-#include "cmd/line/command.h"
-#include "cmd/line/parse.h"
+#include "base/cli/command.h"
+#include "base/cli/parse.h"
 
 // The shared command-line parser, as stratactl's commands use it.
 namespace strata::ctl {

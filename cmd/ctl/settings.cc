@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "client/login.h"
-#include "cmd/proxy/discovery.h"
-#include "cmd/text/strings.h"
+#include "rpc/channel/login.h"
+#include "extras/proxy/discovery.h"
+#include "base/cli/strings.h"
 
 namespace strata::ctl {
 namespace {

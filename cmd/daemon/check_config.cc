@@ -20,17 +20,17 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "cmd/daemon/replication.h"
-#include "member/server.h"
-#include "member/standby.h"
-#include "member/tls.h"
+#include "server/server.h"
+#include "server/standby.h"
+#include "server/tls.h"
 #include "rpc/members/names.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/net/endpoint.h"
 #include "rpc/x509/identity.h"
 #include "rpc/x509/pem.h"
-#include "server/auth/auth.h"
-#include "server/directory/data_dir.h"
-#include "server/directory/identity.h"
+#include "node/auth/auth.h"
+#include "node/directory/data_dir.h"
+#include "node/directory/identity.h"
 
 namespace strata::daemon {
 namespace {

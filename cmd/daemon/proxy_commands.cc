@@ -4,9 +4,9 @@
 
 #include "base/text.h"
 #include "cmd/daemon/flags/command_line.h"
-#include "cmd/line/parse.h"
-#include "cmd/line/password.h"
-#include "cmd/text/strings.h"
+#include "base/cli/parse.h"
+#include "base/cli/password.h"
+#include "base/cli/strings.h"
 
 namespace strata::daemon {
 namespace {

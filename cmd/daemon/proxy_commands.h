@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/logger.h"
-#include "cmd/line/command.h"
+#include "base/cli/command.h"
 
 // `stratad gateway start` and `stratad grpc-proxy start`, which run in front of
 // a cluster rather than as a member.

@@ -7,7 +7,7 @@
 #include "base/logger.h"
 #include "base/status.h"
 #include "cmd/daemon/proxy_commands.h"
-#include "cmd/proxy/discovery.h"
+#include "extras/proxy/discovery.h"
 
 namespace strata::daemon {
 

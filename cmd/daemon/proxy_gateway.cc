@@ -8,7 +8,7 @@
 #include "cmd/daemon/notify.h"
 #include "cmd/daemon/proxy_commands.h"
 #include "cmd/daemon/proxy_endpoints.h"
-#include "cmd/proxy/tcp_gateway.h"
+#include "extras/proxy/tcp_gateway.h"
 
 namespace strata::daemon {
 namespace {

@@ -10,17 +10,17 @@
 #include "base/memory.h"
 #include "base/posix/cpu_quota.h"
 #include "base/strings.h"
-#include "client/http2_connector.h"
-#include "client/login.h"
+#include "rpc/channel/http2_connector.h"
+#include "rpc/channel/login.h"
 #include "cmd/daemon/flags/logger.h"
 #include "cmd/daemon/flags/tls_flags.h"
 #include "cmd/daemon/notify.h"
 #include "cmd/daemon/proxy_commands.h"
 #include "cmd/daemon/proxy_endpoints.h"
-#include "cmd/proxy/grpc_proxy.h"
+#include "extras/proxy/grpc_proxy.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/net/tls.h"
-#include "server/layout.h"
+#include "node/common/layout.h"
 
 namespace strata::daemon {
 namespace {

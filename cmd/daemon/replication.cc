@@ -1,6 +1,6 @@
 #include "cmd/daemon/replication.h"
 
-#include "cmd/line/postgres_log.h"
+#include "cmd/common/postgres_log.h"
 
 namespace strata::daemon {
 

@@ -11,9 +11,9 @@
 #include "cmd/daemon/flags/feature_gates.h"
 #include "cmd/daemon/notify.h"
 #include "cmd/daemon/replication.h"
-#include "cmd/line/postgres_log.h"
-#include "member/server.h"
-#include "member/standby.h"
+#include "cmd/common/postgres_log.h"
+#include "server/server.h"
+#include "server/standby.h"
 #include "strata/version.h"
 
 namespace strata::daemon {

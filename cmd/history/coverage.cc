@@ -1,6 +1,6 @@
 #include "cmd/history/coverage.h"
 
-#include "cmd/text/point_in_time.h"
+#include "base/cli/point_in_time.h"
 #include "strata/db.h"
 
 namespace strata::history {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "db/gaps.h"
+#include "library/db/gaps.h"
 #include "engine/key_bounds.h"
 #include "strata/keep.h"
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "cmd/history/log.h"
-#include "cmd/kubernetes/keys.h"
-#include "cmd/text/strings.h"
-#include "db/key_intervals.h"
+#include "extras/kubernetes/keys.h"
+#include "base/cli/strings.h"
+#include "library/db/key_intervals.h"
 
 namespace strata::history {
 namespace {

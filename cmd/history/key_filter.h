@@ -9,7 +9,7 @@
 #include "base/status.h"
 #include "cmd/history/show.h"
 #include "engine/key_bounds.h"
-#include "readable/object_change.h"
+#include "extras/readable/object_change.h"
 
 namespace strata::history {
 

@@ -6,7 +6,7 @@
 
 #include "base/strings.h"
 #include "base/text.h"
-#include "cmd/kubernetes/keys.h"
+#include "extras/kubernetes/keys.h"
 
 namespace strata::history {
 

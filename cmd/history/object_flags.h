@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "cmd/line/flags.h"
-#include "readable/object_selector.h"
+#include "base/cli/flags.h"
+#include "extras/readable/object_selector.h"
 
 namespace strata {
 class Db;

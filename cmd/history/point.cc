@@ -6,9 +6,9 @@
 
 #include "base/numbers.h"
 #include "cmd/history/coverage.h"
-#include "cmd/text/point_in_time.h"
-#include "db/key_intervals.h"
-#include "db/timed_view.h"
+#include "base/cli/point_in_time.h"
+#include "library/db/key_intervals.h"
+#include "library/db/timed_view.h"
 #include "engine/errors.h"
 #include "engine/stamp.h"
 

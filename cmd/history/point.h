@@ -6,7 +6,7 @@
 
 #include "base/status.h"
 #include "base/time_text.h"
-#include "cmd/line/flags.h"
+#include "base/cli/flags.h"
 #include "engine/key_bounds.h"
 #include "strata/db.h"
 

@@ -7,8 +7,8 @@
 
 #include "base/host/threads.h"
 #include "base/text.h"
-#include "cmd/text/strings.h"
-#include "readable/object_key.h"
+#include "base/cli/strings.h"
+#include "extras/readable/object_key.h"
 
 namespace strata::history {
 namespace {

@@ -13,7 +13,7 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cmd/text/point_in_time.h"
+#include "base/cli/point_in_time.h"
 
 namespace strata::history {
 namespace {

@@ -13,9 +13,9 @@
 #include "cmd/history/spelling.h"
 #include "cmd/history/suggest.h"
 #include "cmd/history/undo_printer.h"
-#include "cmd/line/confirm.h"
-#include "cmd/text/strings.h"
-#include "engine/keep_requests.h"
+#include "base/cli/confirm.h"
+#include "base/cli/strings.h"
+#include "engine/history/keep_requests.h"
 
 namespace strata::history {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "cmd/history/object_flags.h"
 #include "cmd/history/session.h"
-#include "cmd/line/flags.h"
-#include "cmd/line/outcome.h"
+#include "base/cli/flags.h"
+#include "base/cli/outcome.h"
 #include "strata/erase.h"
 
 // `purge`, for stratactl and stratautl, and what `erase` shares with it.

@@ -9,11 +9,11 @@
 #include "cmd/history/spelling.h"
 #include "cmd/history/suggest.h"
 #include "cmd/history/undo_printer.h"
-#include "cmd/kubernetes/manifest_printer.h"
-#include "cmd/kubernetes/revert_rules.h"
-#include "cmd/kubernetes/revert_writer.h"
-#include "cmd/line/confirm.h"
-#include "cmd/text/strings.h"
+#include "extras/kubernetes/manifest_printer.h"
+#include "extras/kubernetes/revert_rules.h"
+#include "extras/kubernetes/revert_writer.h"
+#include "base/cli/confirm.h"
+#include "base/cli/strings.h"
 
 namespace strata::history {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "cmd/history/point.h"
 #include "cmd/history/show.h"
-#include "cmd/line/flags.h"
-#include "cmd/line/outcome.h"
+#include "base/cli/flags.h"
+#include "base/cli/outcome.h"
 
 // `revert`, for stratactl and stratautl.
 namespace strata::history {

@@ -13,11 +13,11 @@
 #include "cmd/history/preset.h"
 #include "cmd/history/spelling.h"
 #include "cmd/history/suggest.h"
-#include "cmd/line/confirm.h"
-#include "cmd/text/point_in_time.h"
-#include "cmd/text/strings.h"
-#include "engine/keep_requests.h"
-#include "readable/object_key.h"
+#include "base/cli/confirm.h"
+#include "base/cli/point_in_time.h"
+#include "base/cli/strings.h"
+#include "engine/history/keep_requests.h"
+#include "extras/readable/object_key.h"
 
 namespace strata::history {
 namespace {

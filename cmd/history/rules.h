@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "cmd/history/session.h"
-#include "cmd/line/flags.h"
-#include "cmd/line/outcome.h"
+#include "base/cli/flags.h"
+#include "base/cli/outcome.h"
 #include "strata/keep.h"
 
 // `keep`, for stratactl and stratautl.

@@ -13,7 +13,7 @@
 #include "cmd/history/object_flags.h"
 #include "cmd/history/point.h"
 #include "cmd/history/value_printer.h"
-#include "cmd/line/flags.h"
+#include "base/cli/flags.h"
 #include "strata/db.h"
 
 // The commands history, diff and ttl, on any Db. stratactl runs them on a

@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "cmd/line/flags.h"
-#include "cmd/line/numbers.h"
+#include "base/cli/flags.h"
+#include "base/cli/numbers.h"
 
 namespace strata::history {
 

@@ -10,8 +10,8 @@
 #include "base/strings.h"
 #include "base/text.h"
 #include "cmd/history/terminal.h"
-#include "cmd/text/strings.h"
-#include "db/key_intervals.h"
+#include "base/cli/strings.h"
+#include "library/db/key_intervals.h"
 
 namespace strata::history {
 namespace {

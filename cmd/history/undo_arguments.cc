@@ -2,10 +2,10 @@
 
 #include "cmd/history/suggest.h"
 #include "cmd/history/terminal.h"
-#include "cmd/line/numbers.h"
-#include "cmd/text/point_in_time.h"
-#include "cmd/text/strings.h"
-#include "db/key_intervals.h"
+#include "base/cli/numbers.h"
+#include "base/cli/point_in_time.h"
+#include "base/cli/strings.h"
+#include "library/db/key_intervals.h"
 #include "engine/stamp.h"
 
 namespace strata::history {

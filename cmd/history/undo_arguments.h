@@ -7,7 +7,7 @@
 
 #include "cmd/history/point.h"
 #include "cmd/history/value_printer.h"
-#include "cmd/line/flags.h"
+#include "base/cli/flags.h"
 
 // The command line that `stratactl undo` and `stratautl db undo` share.
 namespace strata::history {

@@ -5,7 +5,7 @@
 
 #include "base/status.h"
 #include "cmd/history/show.h"
-#include "cmd/line/outcome.h"
+#include "base/cli/outcome.h"
 #include "strata/undo.h"
 
 // The changes in a result of Db::Undo or Db::Revert.

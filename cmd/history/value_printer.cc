@@ -3,8 +3,8 @@
 #include <optional>
 
 #include "cmd/history/textconv.h"
-#include "readable/line_diff.h"
-#include "readable/patch.h"
+#include "extras/readable/line_diff.h"
+#include "extras/readable/patch.h"
 
 namespace strata::history {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "base/status.h"
 #include "cmd/history/terminal.h"
-#include "cmd/line/flags.h"
-#include "readable/value.h"
+#include "base/cli/flags.h"
+#include "extras/readable/value.h"
 
 namespace strata::history {
 

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/loop.h"
-#include "cmd/line/completion.h"
-#include "cmd/line/help.h"
-#include "cmd/line/parse.h"
+#include "base/cli/completion.h"
+#include "base/cli/help.h"
+#include "base/cli/parse.h"
 #include "cmd/utl/archive/commands.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/inspect/commands.h"

@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "proto/rpc.grpc.pb.h"
+#include "node/proto/rpc.grpc.pb.h"
 
 namespace {
 

@@ -17,7 +17,7 @@
 #include "base/testing/sim_loop.h"
 #include "engine/backends/leveldb_backend.h"
 #include "engine/testing/backend_model.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 
 namespace strata::engine {
 namespace {

@@ -17,7 +17,7 @@
 #include "engine/btree/testing/database_fixture.h"
 #include "engine/btree/testing/file_testing.h"
 #include "engine/testing/backend_model.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 
 namespace strata::engine::btree {
 namespace {

@@ -14,7 +14,7 @@
 #include "base/testing/fake_env.h"
 #include "engine/btree/database.h"
 #include "engine/btree/state.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 
 namespace strata::engine::btree {
 namespace {

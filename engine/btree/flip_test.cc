@@ -13,7 +13,7 @@
 #include "base/testing/fake_env.h"
 #include "engine/btree/database.h"
 #include "engine/btree/testing/file_testing.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 
 namespace strata::engine::btree {
 namespace {

@@ -16,7 +16,7 @@
 #include "engine/btree/page/node.h"
 #include "engine/btree/testing/database_fixture.h"
 #include "engine/btree/testing/file_testing.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 
 namespace strata::engine::btree {
 namespace {

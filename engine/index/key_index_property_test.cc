@@ -10,7 +10,7 @@
 #pragma GCC diagnostic pop
 
 #include "engine/testing/index_model.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 
 namespace strata::engine {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "base/crc32c.h"
 #include "base/memory.h"
-#include "engine/checksum.h"
+#include "engine/index/checksum.h"
 #include "engine/index/read_probe.h"
 #include "engine/meta.h"
 

@@ -7,7 +7,7 @@
 #include "engine/index/read_probe.h"
 #include "engine/index/shortcuts.h"
 #include "engine/testing/index_model.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 
 namespace strata::engine {
 namespace {

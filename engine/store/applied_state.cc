@@ -7,10 +7,10 @@
 
 #include "base/crc32c.h"
 #include "base/limits.h"
-#include "engine/checksum.h"
+#include "engine/index/checksum.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
-#include "engine/keyspace/range.h"
+#include "engine/read/range.h"
 #include "engine/meta.h"
 #include "engine/store/lease_table.h"
 

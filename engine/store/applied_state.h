@@ -12,7 +12,7 @@
 #include "base/logger.h"
 #include "base/status.h"
 #include "engine/backend.h"
-#include "engine/keyspace/keyspace.h"
+#include "engine/read/keyspace.h"
 #include "engine/requests.h"
 #include "engine/stamp.h"
 #include "engine/store/damage_handler.h"
@@ -22,8 +22,8 @@
 #include "engine/store/restore.h"
 #include "engine/store_options.h"
 #include "engine/store_stats.h"
-#include "engine/work/memtable_flusher.h"
-#include "engine/work/worker.h"
+#include "engine/background/memtable_flusher.h"
+#include "engine/background/worker.h"
 
 namespace strata::engine {
 

@@ -8,7 +8,7 @@
 #include "base/testing/sim_loop.h"
 #include "engine/backends/mem_backend.h"
 #include "engine/errors.h"
-#include "engine/keyspace/range.h"
+#include "engine/read/range.h"
 #include "engine/store/transaction.h"
 
 namespace strata::engine {

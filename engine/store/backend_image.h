@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "engine/convertible.h"
-#include "engine/keyspace/damage_recovery.h"
+#include "engine/read/damage_recovery.h"
 #include "engine/store/store.h"
 
 namespace strata::engine {

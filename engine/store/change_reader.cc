@@ -7,7 +7,7 @@
 #include "base/limits.h"
 #include "engine/index/merge_cursor.h"
 #include "engine/index/read_probe.h"
-#include "engine/keyspace/stamps.h"
+#include "engine/read/stamps.h"
 #include "engine/store/pinned_reader.h"
 
 namespace strata::engine {

@@ -8,14 +8,14 @@
 #include <vector>
 
 #include "base/status.h"
-#include "engine/changes.h"
+#include "engine/read/changes.h"
 #include "engine/index/key_record.h"
 #include "engine/requests.h"
 #include "engine/store/store.h"
 
 namespace strata::engine {
 
-struct Keyspace;  // engine/keyspace/keyspace.h
+struct Keyspace;  // engine/read/keyspace.h
 
 // Reads the changes of some keys in revision order, in steps of bounded work.
 //

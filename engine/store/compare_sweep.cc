@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "engine/key_value.h"
-#include "engine/keyspace/selection.h"
+#include "engine/read/selection.h"
 #include "engine/store/compare.h"
 
 namespace strata::engine {

@@ -3,7 +3,7 @@
 #include <unordered_map>
 
 #include "base/status.h"
-#include "engine/keyspace/keyspace.h"
+#include "engine/read/keyspace.h"
 #include "engine/requests.h"
 
 namespace strata::engine {

@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "engine/keyspace/read_changes.h"
+#include "engine/read/read_changes.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/restore_batch.h"
 

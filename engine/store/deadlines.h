@@ -16,9 +16,9 @@
 
 namespace strata::engine {
 
-struct Keyspace;        // engine/keyspace/keyspace.h
+struct Keyspace;        // engine/read/keyspace.h
 class Memtable;         // engine/index/memtable.h
-class MemtableFlusher;  // engine/work/memtable_flusher.h
+class MemtableFlusher;  // engine/background/memtable_flusher.h
 struct ReadState;       // engine/index/memtable.h
 
 // A key whose current record has a deadline that has passed.

@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "engine/errors.h"
-#include "engine/keep/read/past_reader.h"
-#include "engine/keep/read/skips.h"
+#include "engine/history/read/past_reader.h"
+#include "engine/history/read/skips.h"
 #include "engine/key_value.h"
-#include "engine/keyspace/range.h"
-#include "engine/keyspace/selection.h"
+#include "engine/read/range.h"
+#include "engine/read/selection.h"
 #include "engine/store/pinned_reader.h"
 
 namespace strata::engine {

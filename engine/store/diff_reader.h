@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "engine/keep/read/kept_listing.h"
-#include "engine/keyspace/changed_keys.h"
+#include "engine/history/read/kept_listing.h"
+#include "engine/read/changed_keys.h"
 #include "engine/requests.h"
 
 namespace strata::engine {

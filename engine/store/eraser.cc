@@ -6,7 +6,7 @@
 
 #include "engine/convertible.h"
 #include "engine/index/run_format.h"
-#include "engine/keep/state/kept_state.h"
+#include "engine/history/state/kept_state.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
 

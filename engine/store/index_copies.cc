@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "engine/keyspace/selection.h"
+#include "engine/read/selection.h"
 #include "engine/store/restore_batch.h"
 
 namespace strata::engine {

@@ -7,7 +7,7 @@
 #include "base/loop.h"
 #include "engine/backend.h"
 #include "engine/index/layer.h"
-#include "engine/keyspace/keyspace.h"
+#include "engine/read/keyspace.h"
 
 // The index has copies of the values up to IndexFileOptions::value_bytes, so
 // that reads need not search the key table. Copies can be missing, because the

@@ -12,7 +12,7 @@
 #include "engine/backend.h"
 #include "engine/index/key_index.h"
 #include "engine/index/run_writer.h"
-#include "engine/keyspace/keyspace.h"
+#include "engine/read/keyspace.h"
 #include "engine/store_options.h"
 
 // The directory of index files, and how the backend names them.

@@ -8,13 +8,13 @@
 #include "base/logger.h"
 #include "engine/backend.h"
 #include "engine/index/layer_merge.h"
-#include "engine/keyspace/keyspace.h"
+#include "engine/read/keyspace.h"
 #include "engine/store/index_copies.h"
 #include "engine/store/index_files.h"
 #include "engine/store_options.h"
-#include "engine/work/memtable_flusher.h"
-#include "engine/work/worker.h"
-#include "engine/work/write_pacer.h"
+#include "engine/background/memtable_flusher.h"
+#include "engine/background/worker.h"
+#include "engine/background/write_pacer.h"
 
 namespace strata::engine {
 

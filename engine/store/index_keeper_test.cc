@@ -17,7 +17,7 @@
 #include "engine/store/store_impl.h"
 #include "engine/testing/index_bed.h"
 #include "engine/testing/store_testing.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 
 namespace strata::engine {
 namespace {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/status.h"
-#include "engine/keep/read/past_range.h"
+#include "engine/history/read/past_range.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
 

@@ -15,7 +15,7 @@
 namespace strata::engine {
 
 // A lease as the log has it: how long it lasts, not when it ends (that is the
-// leader's affair: server/state/lessor.h). In the lease table under its id, 8
+// leader's affair: node/state/lessor.h). In the lease table under its id, 8
 // bytes big-endian, as etcd's leasepb.Lease: 1 ID, 2 TTL, 3 RemainingTTL.
 struct LeaseRecord {
   LeaseId id{};

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/status.h"
-#include "engine/keyspace/range.h"
-#include "engine/keyspace/selection.h"
+#include "engine/read/range.h"
+#include "engine/read/selection.h"
 #include "engine/requests.h"
 
 namespace strata::engine {

@@ -1,4 +1,4 @@
-#include "engine/keyspace/range_cursor.h"
+#include "engine/read/range_cursor.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -18,7 +18,7 @@
 #include "engine/index/read_probe.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/testing/index_bed.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 
 namespace strata::engine {
 namespace {

@@ -4,9 +4,9 @@
 
 #include "engine/index/merge_cursor.h"
 #include "engine/key_value.h"
-#include "engine/keyspace/keyspace.h"
-#include "engine/keyspace/selection.h"
-#include "engine/keyspace/stamps.h"
+#include "engine/read/keyspace.h"
+#include "engine/read/selection.h"
+#include "engine/read/stamps.h"
 #include "engine/store/pinned_reader.h"
 
 namespace strata::engine {

@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/backend.h"
-#include "engine/keyspace/keyspace.h"
+#include "engine/read/keyspace.h"
 #include "engine/store/index_files.h"
 #include "engine/store/lease_table.h"
 #include "engine/store_options.h"

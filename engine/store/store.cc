@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "engine/errors.h"
-#include "engine/keep/table.h"
-#include "engine/keyspace/hash.h"
-#include "engine/keyspace/key_copy.h"
-#include "engine/keyspace/range.h"
-#include "engine/keyspace/read_changes.h"
+#include "engine/history/table.h"
+#include "engine/read/hash.h"
+#include "engine/read/key_copy.h"
+#include "engine/read/range.h"
+#include "engine/read/read_changes.h"
 #include "engine/meta.h"
 #include "engine/store/backend_image.h"
 #include "engine/store/pinned_reader.h"

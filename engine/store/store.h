@@ -12,7 +12,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/backend.h"
-#include "engine/changes.h"
+#include "engine/read/changes.h"
 #include "engine/key_value.h"
 #include "engine/requests.h"
 #include "engine/store_options.h"
@@ -27,7 +27,7 @@ class PinnedReader;  // engine/store/pinned_reader.h
 class RowObserver;   // engine/store/range_usage.h
 
 namespace keep {
-struct KeepChange;  // engine/keep/policy.h
+struct KeepChange;  // engine/history/policy.h
 }  // namespace keep
 
 // The contents of the backend: the complete state after one log entry.

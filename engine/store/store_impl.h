@@ -9,21 +9,21 @@
 #include <vector>
 
 #include "base/histogram.h"
-#include "engine/keep/work/kept_history.h"
-#include "engine/keyspace/keyspace.h"
-#include "engine/keyspace/read_changes.h"
+#include "engine/history/work/kept_history.h"
+#include "engine/read/keyspace.h"
+#include "engine/read/read_changes.h"
 #include "engine/store/applied_state.h"
 #include "engine/store/eraser.h"
 #include "engine/store/index_keeper.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/open_store.h"
 #include "engine/store/store.h"
-#include "engine/work/compactor.h"
-#include "engine/work/conversion.h"
-#include "engine/work/scrub.h"
-#include "engine/work/shrink_scheduler.h"
-#include "engine/work/worker.h"
-#include "engine/work/write_pacer.h"
+#include "engine/background/compactor.h"
+#include "engine/background/conversion.h"
+#include "engine/background/scrub.h"
+#include "engine/background/shrink_scheduler.h"
+#include "engine/background/worker.h"
+#include "engine/background/write_pacer.h"
 
 namespace strata::engine {
 
@@ -35,7 +35,7 @@ namespace strata::engine {
 //                 runs, compacts, scrubs, shrinks; one at a time (Worker)
 //
 // Locks are taken in this order: the worker's, one of the mutexes of the
-// classes in engine/work, the keyspace's.
+// classes in engine/background, the keyspace's.
 class StoreImpl final : public Store {
  public:
   StoreImpl(std::unique_ptr<Backend> backend, const StoreOptions& options,

@@ -10,7 +10,7 @@
 
 #include "engine/backends/btree_backend.h"
 #include "engine/backends/mem_backend.h"
-#include "engine/forwarding_backend.h"
+#include "engine/backends/forwarding_backend.h"
 #include "engine/key_value.h"
 #include "engine/store/lease_table.h"
 #include "engine/testing/store_testing.h"
@@ -50,7 +50,7 @@ TEST(StoreTest, LeaseTranscript) {
   EXPECT_EQ(RunStory("engine/testdata/lease.txt", Level::V3_6()), "");
 }
 
-// tests/conformance:hash_test runs the same files against real etcds.
+// tests/etcd/conformance:hash_test runs the same files against real etcds.
 TEST(StoreTest, HashTranscripts) {
   EXPECT_EQ(RunStory("engine/testdata/hash_3.4.txt", Level::V3_4()), "");
   EXPECT_EQ(RunStory("engine/testdata/hash_3.5.txt", Level::V3_5()), "");

@@ -8,10 +8,10 @@
 
 #include "engine/errors.h"
 #include "engine/key_value.h"
-#include "engine/keyspace/range.h"
+#include "engine/read/range.h"
 #include "engine/store/compare.h"
 #include "engine/store/pinned_reader.h"
-#include "engine/txn_writes.h"
+#include "engine/store/txn_writes.h"
 
 namespace strata::engine {
 namespace {

@@ -9,10 +9,10 @@
 
 #include "base/testing/sim_loop.h"
 #include "engine/backends/mem_backend.h"
-#include "engine/forwarding_backend.h"
-#include "engine/work/memtable_flusher.h"
+#include "engine/backends/forwarding_backend.h"
+#include "engine/background/memtable_flusher.h"
 
-// A test bed for the classes of engine/work, in one thread on a virtual clock.
+// A test bed for the classes of engine/background, in one thread on a virtual clock.
 namespace strata::testing {
 
 // An in-memory backend whose results and failures the test sets.

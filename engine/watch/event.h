@@ -6,7 +6,7 @@
 
 #include "base/status.h"
 #include "base/types.h"
-#include "engine/changes.h"
+#include "engine/read/changes.h"
 
 namespace strata::engine {
 

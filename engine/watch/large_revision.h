@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/limits.h"
-#include "engine/changes.h"
+#include "engine/read/changes.h"
 #include "engine/watch/interest.h"
 #include "engine/watch/watch_hub.h"
 

@@ -35,7 +35,7 @@
 //                on any stream and after any restart, continues without a gap
 //   bookmarkable a progress response of revision r means that all events up to
 //                r have been delivered
-// tests/watch/checker.h detects violations of them.
+// tests/correctness/watch/checker.h detects violations of them.
 namespace strata::engine {
 
 // "\0", which replaces an empty key; as a range end it means no upper bound.

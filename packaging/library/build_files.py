@@ -1,7 +1,7 @@
 """Reads BUILD.bazel files without Bazel. Paths are relative to the working directory, the repository's top.
 
 Their language is nearly Python, so they are executed. `load` is ignored, and a call of a rule or macro only
-records its arguments. tests/packages/cmake_test.py compares the result with Bazel's.
+records its arguments. tests/releases/packages/cmake_test.py compares the result with Bazel's.
 """
 import builtins
 import dataclasses

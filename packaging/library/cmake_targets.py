@@ -19,9 +19,9 @@ LIBRARIES = {
     "postgres": [*EMBEDDED, "//plugins/postgres"],
     "raft": ["//:strata_raft"],
     "wal": ["//:strata_wal"],
-    "c": ["//bindings/c"],
+    "c": ["//library/c"],
 }
-SYSTEM = "//third_party/system:"
+SYSTEM = "//tools/third_party/system:"
 SOURCE_COMMIT = "//base:source_commit_gen"
 
 
@@ -106,7 +106,7 @@ class Translator:
             compiled |= {rule: self.objects(rule) for rule in rules if rule not in compiled}
             self.call("_strata_library", name, OBJECTS=[target(rule) for rule in rules if compiled[rule]],
                       NEEDS=needs(rules))
-        core = self.workspace.rule("//bindings/python:strata/_core.abi3.so")
+        core = self.workspace.rule("//library/python:strata/_core.abi3.so")
         self.call("_strata_python_extension", SOURCES=core.files("srcs", ".cc"), OPTIONS=core.attributes["copts"])
 
     def write(self) -> None:

@@ -1,4 +1,4 @@
-# Finds the libraries that //third_party/system names. Each becomes the target strata_system_NAME.
+# Finds the libraries that //tools/third_party/system names. Each becomes the target strata_system_NAME.
 # A missing one is not an error yet: strata_missing_NAME describes it, for _strata_require.
 
 find_package(Python3 3.10 QUIET COMPONENTS Interpreter)

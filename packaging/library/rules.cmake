@@ -115,10 +115,10 @@ function(_strata_library name)
   add_library(Strata::${name} ALIAS ${target})
 endfunction()
 
-# bindings/c/BUILD.bazel explains the linker's options.
+# library/c/BUILD.bazel explains the linker's options.
 function(_strata_c_library)
-  set(exports "${PROJECT_SOURCE_DIR}/bindings/c/exports.lds")
-  add_library(strata_c SHARED EXCLUDE_FROM_ALL ${ARGN} bindings/c/optional_static_tls.cc)
+  set(exports "${PROJECT_SOURCE_DIR}/library/c/exports.lds")
+  add_library(strata_c SHARED EXCLUDE_FROM_ALL ${ARGN} library/c/optional_static_tls.cc)
   set_target_properties(strata_c PROPERTIES OUTPUT_NAME strata-c SOVERSION 1 LINK_DEPENDS "${exports}")
   target_link_options(strata_c PRIVATE "LINKER:--version-script=${exports}"
     LINKER:--exclude-libs,ALL,-z,nodelete,--gc-sections,-Bsymbolic,--as-needed)
@@ -126,7 +126,7 @@ function(_strata_c_library)
   # Later versions of protobuf need Abseil, which few systems have as static libraries.
   _strata_archives(archives protobuf leveldb snappy nghttp2 cares zstd)
   if(archives AND Protobuf_VERSION MATCHES "^3\\.21\\.")
-    target_sources(strata_c PRIVATE bindings/c/static_protobuf.cc)
+    target_sources(strata_c PRIVATE library/c/static_protobuf.cc)
     target_link_options(strata_c PRIVATE LINKER:--wrap=stderr -static-libstdc++)
     target_link_libraries(strata_c PRIVATE ${archives})
   else()
@@ -136,7 +136,7 @@ function(_strata_c_library)
 
   if(STRATA_SELF_CONTAINED)
     _strata_archives(archives ssl crypto crypt zlib)
-    target_sources(strata_c PRIVATE bindings/c/self_contained.cc)
+    target_sources(strata_c PRIVATE library/c/self_contained.cc)
     target_link_options(strata_c PRIVATE LINKER:--no-undefined,--wrap=arc4random_buf
       LINKER:--wrap=X509_get_default_cert_file,--wrap=X509_get_default_cert_dir)
     target_link_libraries(strata_c PRIVATE ${archives})
@@ -157,6 +157,6 @@ function(_strata_python_extension)
   target_compile_options(strata_python PRIVATE ${arg_OPTIONS})
   target_link_libraries(strata_python PRIVATE Python3::Module)
   target_link_options(strata_python PRIVATE $<$<BOOL:${STRATA_SELF_CONTAINED}>:-static-libstdc++>
-    "LINKER:--as-needed,--gc-sections,--version-script=${PROJECT_SOURCE_DIR}/bindings/python/exports.lds")
+    "LINKER:--as-needed,--gc-sections,--version-script=${PROJECT_SOURCE_DIR}/library/python/exports.lds")
   add_dependencies(strata_python strata_c)
 endfunction()

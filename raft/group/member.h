@@ -27,7 +27,7 @@ namespace strata::raft {
 // One member of a Raft group that replicates a program's own StateMachine. It
 // receives the committed entries from a Replica (raft/shell/), through the
 // Machine interface. It starts no thread and opens no socket, so the simulator
-// can run the same code as raft/library/.
+// can run the same code as library/raft/.
 //
 // Must be stopped, or its loops have ended, before it is destroyed.
 class GroupMember final : private Machine {

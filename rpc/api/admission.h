@@ -8,7 +8,7 @@
 #include "base/status.h"
 
 namespace strata::server {
-struct Credentials;  // server/auth/credentials.h
+struct Credentials;  // node/auth/credentials.h
 }  // namespace strata::server
 
 namespace strata::rpc {

@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "rpc/api/unary.h"
-#include "server/load/call_origin.h"
-#include "server/node/expirer.h"
-#include "server/node/node.h"
+#include "node/limits/load/call_origin.h"
+#include "node/expirer.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

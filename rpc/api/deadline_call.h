@@ -18,7 +18,7 @@ inline constexpr char kPutWithTtlMethod[] = "/strata.KV/Put";
 inline constexpr char kTxnWithTtlMethod[] = "/strata.KV/Txn";
 
 // Its messages are etcd's RangeRequest and RangeResponse with these fields; see
-// proto/strata.proto.
+// node/proto/strata.proto.
 inline constexpr char kGetWithDeadlineMethod[] = "/strata.KV/GetWithDeadline";
 inline constexpr uint32_t kDeadlineField = 9020;
 inline constexpr uint32_t kDeadlineKeysField = 9021;

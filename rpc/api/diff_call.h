@@ -9,7 +9,7 @@
 #include "base/wire_fields.h"
 #include "rpc/api/etcd_fields.h"
 
-// The gRPC method behind a Client's Diff; see proto/strata.proto. Both structs
+// The gRPC method behind a Client's Diff; see node/proto/strata.proto. Both structs
 // borrow their bytes.
 namespace strata::rpc {
 

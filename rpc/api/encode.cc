@@ -5,7 +5,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/wire.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 
 namespace strata::rpc {
 namespace {

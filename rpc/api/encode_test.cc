@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "rpc/api/encode_watch.h"
 
 namespace strata::rpc {

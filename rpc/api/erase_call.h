@@ -11,7 +11,7 @@
 #include "strata/erase.h"
 
 // The gRPC method behind `stratactl erase` and a Client's EraseCompacted; see
-// proto/strata.proto.
+// node/proto/strata.proto.
 namespace strata::rpc {
 
 inline constexpr char kEraseMethod[] = "/strata.Maintenance/Erase";

@@ -1,8 +1,8 @@
 #pragma once
 
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "rpc/api/encode.h"
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

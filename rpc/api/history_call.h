@@ -10,13 +10,13 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "base/wire_fields.h"
-#include "engine/change_selection.h"
+#include "engine/history/change_selection.h"
 #include "engine/stamp.h"
-#include "engine/time_bounds.h"
+#include "engine/history/time_bounds.h"
 #include "rpc/api/etcd_fields.h"
 
 // The gRPC methods behind a Client's RevisionAt, History and Changes; see
-// proto/strata.proto. The structs borrow their bytes.
+// node/proto/strata.proto. The structs borrow their bytes.
 namespace strata::rpc {
 
 inline constexpr char kRevisionAtMethod[] = "/strata.History/RevisionAt";

@@ -12,7 +12,7 @@
 #include "strata/erase.h"
 #include "strata/keep.h"
 
-// The gRPC methods for kept history; see proto/strata.proto. A decoder refuses
+// The gRPC methods for kept history; see node/proto/strata.proto. A decoder refuses
 // a malformed message with InvalidArgument.
 namespace strata::rpc {
 

@@ -3,10 +3,10 @@
 #include <string>
 #include <string_view>
 
-#include "engine/keep/state/kept_state.h"
+#include "engine/history/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
 #include "rpc/api/keep_call.h"
-#include "server/node/keeper.h"
+#include "node/keeper.h"
 
 namespace strata::rpc {
 namespace {

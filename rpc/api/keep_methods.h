@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "rpc/api/unary.h"
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

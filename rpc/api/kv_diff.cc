@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "rpc/api/diff_call.h"
-#include "server/errors.h"
-#include "server/load/budgeted_reads.h"
-#include "server/load/diff_reads.h"
+#include "node/common/errors.h"
+#include "node/limits/load/budgeted_reads.h"
+#include "node/limits/load/diff_reads.h"
 
 namespace strata::rpc {
 namespace {

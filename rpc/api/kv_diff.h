@@ -3,8 +3,8 @@
 #include <string_view>
 
 #include "rpc/api/unary.h"
-#include "server/load/read_pool.h"
-#include "server/node/node.h"
+#include "node/limits/load/read_pool.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

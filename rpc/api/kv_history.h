@@ -5,8 +5,8 @@
 
 #include "rpc/api/history_call.h"
 #include "rpc/api/unary.h"
-#include "server/load/read_pool.h"
-#include "server/node/node.h"
+#include "node/limits/load/read_pool.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/limits.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "rpc/api/unary.h"
-#include "server/load/read_pool.h"
-#include "server/node/node.h"
+#include "node/limits/load/read_pool.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

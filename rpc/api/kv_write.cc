@@ -6,8 +6,8 @@
 
 #include "rpc/api/encode.h"
 #include "rpc/api/header.h"
-#include "server/load/budgeted_reads.h"
-#include "server/state/convert.h"
+#include "node/limits/load/budgeted_reads.h"
+#include "node/state/convert.h"
 
 namespace strata::rpc {
 namespace {

@@ -2,10 +2,10 @@
 
 #include <memory>
 
-#include "proto/raft_internal.pb.h"
+#include "node/proto/raft_internal.pb.h"
 #include "rpc/api/unary.h"
-#include "server/load/read_pool.h"
-#include "server/node/node.h"
+#include "node/limits/load/read_pool.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

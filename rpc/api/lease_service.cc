@@ -12,7 +12,7 @@
 #include "rpc/api/header.h"
 #include "rpc/api/local_copy.h"
 #include "rpc/api/propose.h"
-#include "server/load/budget.h"
+#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 namespace {

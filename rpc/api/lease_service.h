@@ -3,10 +3,10 @@
 #include <string>
 #include <vector>
 
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

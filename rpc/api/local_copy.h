@@ -1,8 +1,8 @@
 #pragma once
 
 #include "base/status.h"
-#include "server/node/node.h"
-#include "server/replication/lost_log.h"
+#include "node/node.h"
+#include "node/replication/lost_log.h"
 
 namespace strata::rpc {
 

@@ -7,8 +7,8 @@
 #include "rpc/api/header.h"
 #include "rpc/api/health_service.h"
 #include "rpc/api/propose.h"
-#include "server/state/alarms.h"
-#include "server/stats/status_extension.h"
+#include "node/state/alarms.h"
+#include "node/stats/status_extension.h"
 #include "strata/version.h"
 
 namespace strata::rpc {

@@ -2,9 +2,9 @@
 
 #include "base/logger.h"
 #include "base/loop.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "rpc/api/unary.h"
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

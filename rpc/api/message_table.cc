@@ -6,18 +6,18 @@
 #include <unordered_map>
 #include <utility>
 
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "rpc/api/deadline_call.h"
 #include "rpc/api/diff_call.h"
 #include "rpc/api/erase_call.h"
 #include "rpc/api/etcd_fields.h"
 #include "rpc/api/history_call.h"
 #include "rpc/api/keep_call.h"
-#include "server/base_call.h"
-#include "server/promote_call.h"
-#include "server/tenants/fields.h"
+#include "node/common/base_call.h"
+#include "node/common/promote_call.h"
+#include "node/limits/tenants/fields.h"
 
-// tests/proto/tables_test.cc fails for a message or a field of proto/ that
+// tests/library/proto/tables_test.cc fails for a message or a field of node/proto/ that
 // these tables lack.
 namespace strata::rpc {
 namespace {

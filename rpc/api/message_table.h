@@ -14,7 +14,7 @@
 // thread-safe.
 namespace strata::rpc {
 
-// The fields of a request or response of proto/strata.proto, by the name in
+// The fields of a request or response of node/proto/strata.proto, by the name in
 // MethodInfo::Messages. Returns nothing for any other name.
 std::optional<wire::Schema> FindSchema(std::string_view message);
 

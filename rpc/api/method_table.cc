@@ -20,7 +20,7 @@ constexpr uint32_t kReadsKeys =
     kRetry | kOnLearner | kOfKeys | kProxyCall | kConfined | kKeepsCache;
 constexpr std::array<std::string_view, 2> kNoRoutes = {};
 
-// tests/proto/tables_test.cc fails for a method of proto/ that is missing here.
+// tests/library/proto/tables_test.cc fails for a method of node/proto/ that is missing here.
 // clang-format off
 constexpr MethodInfo kMethodTable[] = {
     {"/etcdserverpb.KV/Range", kCheckedLater, kRead,
@@ -186,7 +186,7 @@ constexpr MethodInfo kMethodTable[] = {
     {"/strata.Keep/Purge", kRoot, kAdmin,
      kNoTraits, kNoRoutes, {"PurgeRequest", "PurgeResponse"}},
 
-    // member/ serves the remaining methods.
+    // server/ serves the remaining methods.
     {"/strata.Tenants/SetLimits", kUnguarded, kAdmin,
      kVital | kIsLimitChange, kNoRoutes, {"LimitChange", "Empty"}},
     {"/strata.Tenants/GetLimits", kUnguarded, kRead,

@@ -14,7 +14,7 @@ namespace strata::rpc {
 
 // The permission that rpc/auth/guard.h requires while auth is on.
 enum class Permission {
-  // rpc/auth/guard.h refuses every call, even while auth is off. member/ serves
+  // rpc/auth/guard.h refuses every call, even while auth is off. server/ serves
   // a few such methods without that check, and their handlers check the caller
   // themselves.
   kUnguarded,
@@ -102,7 +102,7 @@ struct MethodInfo {
   bool is_own() const { return path.starts_with("/strata."); }
 
   // The request and response types of a method. Only Strata's methods set them,
-  // because the server links no protobuf descriptors of proto/strata.proto.
+  // because the server links no protobuf descriptors of node/proto/strata.proto.
   struct Messages {
     // The names of the messages in that file.
     std::string_view request = {};

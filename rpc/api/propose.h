@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "base/check.h"
-#include "proto/raft_internal.pb.h"
+#include "node/proto/raft_internal.pb.h"
 #include "rpc/api/header.h"
 #include "rpc/api/unary.h"
 

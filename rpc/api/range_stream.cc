@@ -15,11 +15,11 @@
 #include "rpc/api/header.h"
 #include "rpc/api/local_copy.h"
 #include "rpc/api/unary.h"
-#include "server/load/budget.h"
-#include "server/load/overdue_keys.h"
-#include "server/node/expirer.h"
-#include "server/state/convert.h"
-#include "server/state/validate.h"
+#include "node/limits/load/budget.h"
+#include "node/limits/load/overdue_keys.h"
+#include "node/expirer.h"
+#include "node/state/convert.h"
+#include "node/state/validate.h"
 
 namespace strata::rpc {
 namespace {

@@ -4,8 +4,8 @@
 
 #include "base/loop.h"
 #include "rpc/api/stream.h"
-#include "server/load/read_pool.h"
-#include "server/node/node.h"
+#include "node/limits/load/read_pool.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "rpc/testing/member_testing.h"
-#include "server/load/budget.h"
+#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 namespace {

@@ -3,7 +3,7 @@
 #include "base/logger.h"
 #include "base/loop.h"
 #include "rpc/api/stream.h"
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

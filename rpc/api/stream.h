@@ -10,7 +10,7 @@
 
 #include "base/status.h"
 #include "rpc/api/admission.h"
-#include "server/auth/credentials.h"
+#include "node/auth/credentials.h"
 
 // A streaming method of the API without a transport: serialized messages come
 // in and go out until the call ends. See rpc/api/unary.h for unary calls.

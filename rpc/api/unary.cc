@@ -1,6 +1,6 @@
 #include "rpc/api/unary.h"
 
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 
 namespace strata::rpc {
 

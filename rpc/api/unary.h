@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/status.h"
-#include "server/auth/credentials.h"
+#include "node/auth/credentials.h"
 
 // A unary API method, independent of the transport (gRPC, the JSON gateway or
 // the simulator). It takes and returns serialized messages.

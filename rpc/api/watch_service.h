@@ -6,7 +6,7 @@
 #include "base/limits.h"
 #include "engine/watch/watch_hub.h"
 #include "rpc/api/stream.h"
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

@@ -6,8 +6,8 @@
 #include "base/base64.h"
 #include "rpc/api/propose.h"
 #include "rpc/auth/login.h"
-#include "server/auth/logins.h"
-#include "server/errors.h"
+#include "node/auth/logins.h"
+#include "node/common/errors.h"
 
 namespace strata::rpc {
 namespace {

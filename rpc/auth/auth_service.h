@@ -6,16 +6,16 @@
 
 #include "base/logger.h"
 #include "base/loop.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "rpc/api/unary.h"
 #include "rpc/auth/failed_logins.h"
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 
 // The Auth service: users, roles and logins. Thread-safe.
 //
-// All requests go through the log, and are applied by server/auth/auth_store.h.
+// All requests go through the log, and are applied by node/auth/auth_store.h.
 // Passwords are hashed here first, so they never enter the log.
 class AuthService {
  public:

@@ -4,7 +4,7 @@
 
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

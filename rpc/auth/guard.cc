@@ -7,7 +7,7 @@
 
 #include "rpc/api/method_table.h"
 #include "rpc/auth/await_token.h"
-#include "server/errors.h"
+#include "node/common/errors.h"
 
 namespace strata::rpc {
 namespace {

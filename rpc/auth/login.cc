@@ -4,7 +4,7 @@
 #include <variant>
 
 #include "rpc/api/header.h"
-#include "server/errors.h"
+#include "node/common/errors.h"
 
 namespace strata::rpc {
 

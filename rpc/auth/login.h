@@ -6,10 +6,10 @@
 
 #include "base/loop.h"
 #include "base/status.h"
-#include "proto/raft_internal.pb.h"
+#include "node/proto/raft_internal.pb.h"
 #include "rpc/api/unary.h"
-#include "server/auth/auth_result.h"
-#include "server/node/node.h"
+#include "node/auth/auth_result.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

@@ -7,9 +7,9 @@
 #include "base/bytes.h"
 #include "base/wire.h"
 #include "engine/store/lease_table.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "rpc/monitor/sent_status.h"
-#include "server/errors.h"
+#include "node/common/errors.h"
 
 namespace strata::rpc {
 namespace {

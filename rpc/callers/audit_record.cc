@@ -9,10 +9,10 @@
 
 #include "base/bytes.h"
 #include "base/wire.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "rpc/api/message_table.h"
-#include "server/rejoin/recovery_call.h"
-#include "server/tenants/limit.h"
+#include "node/cluster/rejoin/recovery_call.h"
+#include "node/limits/tenants/limit.h"
 
 namespace strata::rpc {
 namespace {

@@ -10,10 +10,10 @@
 #include "base/wire_fields.h"
 #include "rpc/callers/audit_log.h"
 #include "rpc/callers/call_kind.h"
-#include "server/auth/credentials.h"
-#include "server/callers/account.h"
-#include "server/callers/ledger.h"
-#include "server/tenants/limit.h"
+#include "node/auth/credentials.h"
+#include "node/limits/callers/account.h"
+#include "node/limits/callers/ledger.h"
+#include "node/limits/tenants/limit.h"
 
 namespace strata::rpc {
 

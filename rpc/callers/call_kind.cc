@@ -1,7 +1,7 @@
 #include "rpc/callers/call_kind.h"
 
 #include "base/wire.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "rpc/api/message_table.h"
 
 namespace strata::rpc {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "server/callers/ledger.h"
+#include "node/limits/callers/ledger.h"
 
 namespace strata::rpc {
 

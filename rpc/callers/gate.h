@@ -11,7 +11,7 @@
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
 #include "rpc/http/handler.h"
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

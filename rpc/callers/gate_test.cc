@@ -14,8 +14,8 @@
 #include "rpc/callers/admitter.h"
 #include "rpc/callers/audit_log.h"
 #include "rpc/testing/member_testing.h"
-#include "server/callers/ledger.h"
-#include "server/tenants/usage.h"
+#include "node/limits/callers/ledger.h"
+#include "node/limits/tenants/usage.h"
 
 namespace strata::rpc {
 namespace {

@@ -8,9 +8,9 @@
 
 #include "base/loop.h"
 #include "base/mutex.h"
-#include "server/auth/auth.h"
-#include "server/callers/account.h"
-#include "server/callers/ledger.h"
+#include "node/auth/auth.h"
+#include "node/limits/callers/account.h"
+#include "node/limits/callers/ledger.h"
 
 namespace strata::rpc {
 

@@ -1,4 +1,4 @@
-#include "server/callers/ledger.h"
+#include "node/limits/callers/ledger.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 
 #include "base/testing/sim_loop.h"
 #include "rpc/callers/caller_metrics.h"
-#include "server/callers/account.h"
+#include "node/limits/callers/account.h"
 
 namespace strata::server {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "base/mutex.h"
 #include "rpc/api/forwarding_sink.h"
-#include "server/callers/watcher_meter.h"
+#include "node/limits/callers/watcher_meter.h"
 
 namespace strata::rpc {
 namespace {

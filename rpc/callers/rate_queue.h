@@ -11,8 +11,8 @@
 
 #include "base/loop.h"
 #include "base/mutex.h"
-#include "server/callers/account.h"
-#include "server/load/budget.h"
+#include "node/limits/callers/account.h"
+#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 

@@ -7,7 +7,7 @@
 #include "base/status.h"
 #include "rpc/api/admission.h"
 #include "rpc/http/handler.h"
-#include "server/auth/credentials.h"
+#include "node/auth/credentials.h"
 
 namespace strata::rpc {
 

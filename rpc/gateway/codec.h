@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "base/status.h"
-#include "server/load/budget.h"
+#include "node/limits/load/budget.h"
 #include "strata/level.h"
 
 namespace strata::rpc {

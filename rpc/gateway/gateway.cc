@@ -16,7 +16,7 @@
 #include "rpc/gateway/stream_exchange.h"
 #include "rpc/http/text.h"
 #include "rpc/net/io_pool.h"
-#include "server/load/budget.h"
+#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "rpc/api/method_table.h"
 #include "rpc/testing/member_testing.h"
-#include "server/load/budget.h"
+#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 namespace {

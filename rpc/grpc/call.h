@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "rpc/grpc/message_reader.h"
 #include "rpc/grpc/out_queue.h"
-#include "server/load/budget.h"
+#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 

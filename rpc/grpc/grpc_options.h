@@ -7,7 +7,7 @@
 #include "base/limits.h"
 #include "base/loop.h"
 #include "rpc/api/admission.h"
-#include "server/load/budget.h"
+#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 

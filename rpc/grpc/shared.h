@@ -17,7 +17,7 @@
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/node_loops.h"
 #include "rpc/net/socket.h"
-#include "server/load/budget.h"
+#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 

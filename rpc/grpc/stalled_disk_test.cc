@@ -14,7 +14,7 @@
 
 #include "base/loop/combining_loop.h"
 #include "base/testing/fake_env.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "rpc/grpc/grpc_server.h"
 #include "rpc/services.h"
 #include "rpc/testing/listening_testing.h"

@@ -14,7 +14,7 @@
 #include "base/check.h"
 #include "base/host/descriptors.h"
 #include "base/limits.h"
-#include "server/errors.h"
+#include "node/common/errors.h"
 
 namespace strata::rpc {
 namespace {

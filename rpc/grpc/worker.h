@@ -21,7 +21,7 @@
 #include "rpc/grpc/poller_turns.h"
 #include "rpc/grpc/shared.h"
 #include "rpc/grpc/unary_call.h"
-#include "server/load/call_origin.h"
+#include "node/limits/load/call_origin.h"
 
 namespace strata::rpc {
 

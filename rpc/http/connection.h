@@ -15,7 +15,7 @@
 #include "rpc/http/server.h"
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/io_thread.h"
-#include "server/load/budget.h"
+#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 

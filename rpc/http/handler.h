@@ -12,7 +12,7 @@
 // gRPC calls. The JSON gateway, the plain paths (/health, /metrics) and the
 // peer paths are handlers. The transport deals with sockets and TLS.
 namespace strata::server {
-class ConnectionBudget;  // server/load/budget.h
+class ConnectionBudget;  // node/limits/load/budget.h
 }  // namespace strata::server
 
 namespace strata::rpc {

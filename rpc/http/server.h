@@ -13,7 +13,7 @@
 #include "rpc/net/io_thread.h"
 #include "rpc/net/listener.h"
 #include "rpc/net/socket.h"
-#include "server/load/budget.h"
+#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 

@@ -6,7 +6,7 @@
 
 #include "engine/key_value.h"
 #include "rpc/api/propose.h"
-#include "server/errors.h"
+#include "node/common/errors.h"
 
 namespace strata::rpc {
 namespace {

@@ -7,11 +7,11 @@
 
 #include "base/loop.h"
 #include "base/status.h"
-#include "db/lock_queue.h"
+#include "node/common/lock_queue.h"
 #include "rpc/api/header.h"
 #include "rpc/api/unary.h"
 #include "rpc/locks/event_reader.h"
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

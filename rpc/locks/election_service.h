@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "proto/election.pb.h"
+#include "node/proto/election.pb.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
 #include "rpc/locks/claim.h"

@@ -5,7 +5,7 @@
 
 #include "base/loop.h"
 #include "engine/watch/watch_hub.h"
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

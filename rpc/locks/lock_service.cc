@@ -4,7 +4,7 @@
 
 #include "rpc/api/propose.h"
 #include "rpc/locks/long_call.h"
-#include "server/errors.h"
+#include "node/common/errors.h"
 
 namespace strata::rpc {
 

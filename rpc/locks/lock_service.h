@@ -3,7 +3,7 @@
 #include <memory>
 #include <vector>
 
-#include "proto/lock.pb.h"
+#include "node/proto/lock.pb.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
 #include "rpc/locks/claim.h"

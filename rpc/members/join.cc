@@ -7,9 +7,9 @@
 #include "base/strings.h"
 #include "rpc/members/members_json.h"
 #include "rpc/peer/identity.h"
-#include "server/directory/identity.h"
-#include "server/directory/member_level.h"
-#include "server/state/cluster.h"
+#include "node/directory/identity.h"
+#include "node/directory/member_level.h"
+#include "node/state/cluster.h"
 
 namespace strata::rpc::peer {
 namespace {

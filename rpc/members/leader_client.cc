@@ -10,11 +10,11 @@
 #include "base/etcd_errors.h"
 #include "base/time_text.h"
 #include "base/wire.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "rpc/members/join.h"
 #include "rpc/members/member_routes.h"
 #include "rpc/members/members_json.h"
-#include "server/errors.h"
+#include "node/common/errors.h"
 
 namespace strata::rpc::peer {
 namespace {

@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "rpc/peer/transport.h"
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc::peer {
 

@@ -7,12 +7,12 @@
 #include "base/bytes.h"
 #include "base/numbers.h"
 #include "base/wire.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "rpc/api/admission.h"
 #include "rpc/http/text.h"
 #include "rpc/members/members_json.h"
-#include "server/errors.h"
-#include "server/node/keeper.h"
+#include "node/common/errors.h"
+#include "node/keeper.h"
 
 namespace strata::rpc::peer {
 namespace {

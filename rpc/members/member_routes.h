@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "rpc/http/handler.h"
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc::peer {
 

@@ -21,7 +21,7 @@ struct Versions {
   std::string cluster;  // empty: not decided
 };
 // The header that Strata adds to its /version response to say that it supports
-// new voters without a vote (server/state/new_voter.h).
+// new voters without a vote (node/state/new_voter.h).
 inline HttpRequest::Header KnowsNewVoters() {
   return {"X-Strata-Accept", "new-voters"};
 }

@@ -11,7 +11,7 @@
 #include "rpc/members/leader_client.h"
 #include "rpc/members/members_json.h"
 #include "rpc/peer/transport.h"
-#include "server/directory/identity.h"
+#include "node/directory/identity.h"
 
 namespace strata::rpc::peer {
 namespace {

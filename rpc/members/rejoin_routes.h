@@ -6,11 +6,11 @@
 
 #include "rpc/http/client.h"
 #include "rpc/http/handler.h"
-#include "server/node/node.h"
-#include "server/rejoin/protocol.h"
-#include "server/rejoin/rejoin.h"
+#include "node/node.h"
+#include "node/cluster/rejoin/protocol.h"
+#include "node/cluster/rejoin/rejoin.h"
 
-// server/rejoin/protocol.h over the peer port. Thread-safe.
+// node/cluster/rejoin/protocol.h over the peer port. Thread-safe.
 namespace strata::rpc::peer {
 
 // GET describes the member, and POST applies for an id. A refusal has status

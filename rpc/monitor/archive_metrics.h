@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "server/stats/archive_stats.h"
+#include "node/stats/archive_stats.h"
 
 namespace strata::rpc {
 

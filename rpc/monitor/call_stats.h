@@ -13,7 +13,7 @@
 #include "base/loop.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
-#include "server/stats/slow_log.h"
+#include "node/stats/slow_log.h"
 #include "strata/level.h"
 
 namespace strata::rpc {

@@ -10,14 +10,14 @@
 #include "base/bytes.h"
 #include "base/posix/process_stats.h"
 #include "base/status.h"
-#include "engine/keep/state/kept_state.h"
+#include "engine/history/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/monitor/metric_families.h"
 #include "rpc/monitor/peer_metrics.h"
-#include "server/node/quota_room.h"
-#include "server/stats/request_times.h"
+#include "node/quota_room.h"
+#include "node/stats/request_times.h"
 
 namespace strata::rpc {
 namespace {

@@ -9,7 +9,7 @@
 #include "rpc/monitor/metric_families.h"
 #include "rpc/monitor/plain_http.h"
 #include "rpc/peer/stats.h"
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

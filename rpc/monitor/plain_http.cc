@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "base/text.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "rpc/api/header.h"
 #include "rpc/http/gzip.h"
 #include "rpc/http/text.h"

@@ -12,7 +12,7 @@
 #include "base/mutex.h"
 #include "base/status.h"
 #include "rpc/http/handler.h"
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 #include "rpc/monitor/metric_families.h"
-#include "server/tenants/tenants.h"
+#include "node/limits/tenants/tenants.h"
 
 namespace strata::rpc {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace strata::rpc {
 

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "server/rejoin/progress.h"
+#include "node/cluster/rejoin/progress.h"
 
 namespace strata::rpc {
 

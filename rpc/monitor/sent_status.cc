@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "server/errors.h"
+#include "node/common/errors.h"
 
 namespace strata::rpc {
 namespace {

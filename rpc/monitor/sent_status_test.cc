@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "engine/errors.h"
-#include "server/errors.h"
+#include "node/common/errors.h"
 
 namespace strata::rpc {
 namespace {

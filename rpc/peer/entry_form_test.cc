@@ -1,4 +1,4 @@
-#include "server/members/entry_form.h"
+#include "node/cluster/members/entry_form.h"
 
 #include <gtest/gtest.h>
 
@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "proto/raft_internal.pb.h"
+#include "node/proto/raft_internal.pb.h"
 #include "rpc/peer/testing/transport_testing.h"
-#include "server/directory/opening.h"
+#include "node/directory/opening.h"
 
 namespace strata::rpc::peer {
 namespace {

@@ -7,7 +7,7 @@
 #include "base/loop.h"
 #include "rpc/http/handler.h"
 #include "rpc/services.h"
-#include "server/node/node.h"
+#include "node/node.h"
 #include "strata/level.h"
 
 // For tests: a member with its services, and HTTP without a server.

@@ -71,17 +71,17 @@ BANS = [
     # A value of 1 MB can take 100 MB to decode, which a member must charge to its clients' budget first.
     Ban(r"\breadable::(Render|Patch|CompareObjects|DecodeObject|DecodeStored|DecodeCbor|DecodeEnvelope|"
         r"IsSecretValue|DiffLines|SplitLines|YamlText)\b",
-        MAINS + ("readable/", "member/console/decoder.cc"), "console::Decoder (member/console/decoder.h)"),
+        MAINS + ("extras/readable/", "extras/console/decoder.cc"), "console::Decoder (extras/console/decoder.h)"),
     Ban(r"\bParseJson\(", MAINS + ("rpc/gateway/codec.cc", "rpc/gateway/json_"),
         "Codec::Decode (rpc/gateway/codec.h), which charges for the memory"),
     Ban(call("assert"), (), "CHECK, which stays on in release (base/check.h)"),
     # These pass on a failed allocation or thread start (base/host/README.md).
-    Ban(r"\bthrow\b", ("base/host/", "base/loop/combining_loop.cc", "base/posix/posix_env.cc", "tests/host/",
+    Ban(r"\bthrow\b", ("base/host/", "base/loop/combining_loop.cc", "base/posix/posix_env.cc", "tests/library/host/",
                        "tests/group/"),
         "a Status (base/status.h)"),
     # Other processes send errors as text, which base/reason.cc reads.
     Ban(r"\b(message|hint)\(\)\s*(\.\s*(r?find|starts_with|ends_with|compare)\s*\(|[=!]=)",
-        ("tests/", "archive/store/testing/", "server/testing/", "base/status.cc",
+        ("tests/", "extras/archive/store/testing/", "node/testing/", "base/status.cc",
          "include/strata/status.h"), "Status::reason (strata/reason.h)"),
     Ban(r"\bStatus\(\s*[\w.()>-]+\.code\(\),", ("tests/",), "Status::WithMessage, which keeps the reason"),
     Ban(call("strcpy|strcat|sprintf|vsprintf|gets|strtok|atoi|atol|atoll"), (),

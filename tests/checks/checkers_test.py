@@ -240,16 +240,16 @@ class Replicators(Planted):
         return replicator_check.problems(self.top)
 
     def test_a_part_that_knows_its_replicator(self):
-        for code in ('#include "server/replication/raft_replicator.h"',
-                     '#include "server/replication/shared/envelope.h"',
+        for code in ('#include "node/replication/raft_replicator.h"',
+                     '#include "node/replication/shared/envelope.h"',
                      "RaftReplicator* raft;",
                      "bool one = consensus->alone();",
                      "bool shared = world.replication != nullptr;"):
             with self.subTest(code):
-                self.assert_found(self.found("server/node/a.cc", code), "a.cc:2")
+                self.assert_found(self.found("node/a.cc", code), "a.cc:2")
 
     def test_the_chooser_names_them_but_does_not_downcast(self):
-        chooser = "server/node/replicators.cc"
+        chooser = "node/replicators.cc"
         self.assertEqual(self.found(chooser, "LocalReplicator* local;"), [])
         self.assert_found(self.found(chooser, "static_cast<LocalReplicator*>(r);"), "_cast")
 
@@ -265,8 +265,8 @@ class Db {
  private:
   virtual Db* Inner() { return nullptr; }
 };""")
-        self.plant("tests/whole/workload.cc", model)
-        self.plant("tests/api/keep_test.cc", "db->Purge();")
+        self.plant("tests/correctness/whole/workload.cc", model)
+        self.plant("tests/library/api/keep_test.cc", "db->Purge();")
         return model_check.problems(self.top, unmodeled)
 
     def test_a_call_that_no_model_makes(self) -> None:
@@ -316,9 +316,9 @@ class Options(Planted):
     """A Db with a few options, all of which the bindings offer until a test edits a file."""
 
     HEADER = "include/strata/db.h"
-    C = "bindings/c/calls.cc"
-    PYTHON = "bindings/python/strata/_db.py"
-    ASYNCIO = "bindings/python/strata/_aio_db.py"
+    C = "library/c/calls.cc"
+    PYTHON = "library/python/strata/_db.py"
+    ASYNCIO = "library/python/strata/_aio_db.py"
     FILES = {
         HEADER: """
 struct Tuning {
@@ -426,11 +426,11 @@ class Layering(Planted):
                 ("engine/a.cc", '"base/status.h"'),
                 ("engine/b_test.cc", '"gtest/gtest.h"'),
                 ("wal/a.cc", '"raft/types.h"'),
-                ("server/a.cc", '"engine/store/store.h"'),
-                ("db/embed/a.h", '"server/node/node.h"'),
+                ("node/a.cc", '"engine/store/store.h"'),
+                ("library/embedded/a.h", '"node/node.h"'),
                 ("rpc/a.cc", "<nghttp2/nghttp2.h>"),
                 ("bench/a.cc", "<grpcpp/grpcpp.h>"),
-                ("cmd/a.cc", '"rpc/server.h"'),
+                ("cmd/a.cc", '"rpc/services.h"'),
                 ("raft/a.cc", "<vector>")):
             self.assertEqual(self.found(name, include), [])
 
@@ -449,14 +449,17 @@ class Layering(Planted):
     def test_no_product_knows_grpc(self):
         self.assert_found(self.found("rpc/a.cc", "<grpcpp/grpcpp.h>"), "grpcpp")
 
-    def test_server_knows_messages_but_no_services(self):
+    def test_node_knows_messages_but_no_services(self):
         self.assertEqual(
-            self.found("server/a.cc", '"proto/rpc.pb.h"'), [])
+            self.found("node/a.cc", '"node/proto/rpc.pb.h"'), [])
         self.assert_found(
-            self.found("server/a.cc", '"proto/rpc.grpc.pb.h"'), "grpc.pb.h")
+            self.found("node/a.cc", '"node/proto/rpc.grpc.pb.h"'), "grpc.pb.h")
 
-    def test_facade_does_not_know_rpc(self):
-        self.assert_found(self.found("strata.cc", '"rpc/services.h"'), "rpc/services.h")
+    def test_no_layer_knows_an_extra(self):
+        for layer in "engine", "node", "rpc":
+            self.assert_found(self.found(f"{layer}/a.cc", '"extras/readable/value.h"'), "no layer")
+            (self.top / layer / "a.cc").unlink()
+        self.assertEqual(self.found("server/a.cc", '"extras/readable/value.h"'), [])
 
     def test_plugins_use_only_public_headers(self):
         for include in ('"strata/replication.h"', "<postgresql/libpq-fe.h>"):
@@ -464,12 +467,12 @@ class Layering(Planted):
         self.assert_found(self.found("plugins/postgres/a.cc", '"base/status.h"'), "base/status.h")
 
     def test_a_plugin_does_not_reach_base_through_the_kit(self):
-        self.assertEqual(self.found("plugins/kit/a.cc", '"base/status.h"'), [])
-        self.assert_found(self.found("plugins/postgres/a.cc", '"plugins/kit/trial.h"'), "plugins/kit/trial.h")
+        self.assertEqual(self.found("library/plugin_check/a.cc", '"base/status.h"'), [])
+        self.assert_found(self.found("plugins/postgres/a.cc", '"library/plugin_check/trial.h"'), "trial.h")
 
     def test_only_plugins_use_libpq(self):
-        self.assert_found(self.found("server/a.cc", "<postgresql/libpq-fe.h>"), "plugins only")
-        self.assert_found(layering_check.link_problems("strata", ["//third_party/system:pq"]), "pq")
+        self.assert_found(self.found("node/a.cc", "<postgresql/libpq-fe.h>"), "plugins only")
+        self.assert_found(layering_check.link_problems("strata", ["//tools/third_party/system:pq"]), "pq")
 
     def test_raft_is_pure(self):
         self.assert_found(self.found("raft/a.cc", '"base/env.h"'), "no I/O")
@@ -477,16 +480,16 @@ class Layering(Planted):
 
     def test_folders_of_a_module_have_an_order(self):
         self.assertEqual(
-            self.found("server/node/a.cc", '"server/state/cluster.h"'), [])
+            self.found("node/a.cc", '"node/state/cluster.h"'), [])
         self.assert_found(
-            self.found("server/state/a.cc", '"server/node/node.h"'), "below")
-        (self.top / "server/state/a.cc").unlink()
+            self.found("node/state/a.cc", '"node/node.h"'), "below")
+        (self.top / "node/state/a.cc").unlink()
         self.assert_found(
             self.found("cmd/daemon/flags/a.cc", '"cmd/daemon/serve.h"'), "below")
 
     def test_a_new_folder_of_a_module_needs_a_place(self):
         self.assert_found(
-            self.found("server/misc/a.cc", '"server/options.h"'), "FOLDERS")
+            self.found("node/misc/a.cc", '"node/common/options.h"'), "ORDER")
 
     def test_fakes_are_for_tests(self):
         include = '"base/testing/fake_env.h"'
@@ -495,13 +498,9 @@ class Layering(Planted):
         self.assert_found(self.found("wal/a.cc", include), "tests only")
 
     def test_mistakes_are_for_tests(self):
-        include = '"tests/plants/planted.h"'
+        include = '"tests/correctness/plants/planted.h"'
         self.assertEqual(self.found("raft/a_test.cc", include), [])
-        self.assert_found(self.found("raft/a.cc", include), "raft/ may include")
-
-    def test_old_names_of_headers_are_for_others(self):
-        self.assert_found(
-            self.found("engine/watch/a.cc", '"engine/store.h"'), "embed")
+        self.assert_found(self.found("raft/a.cc", include), "tests only")
 
     def test_product_does_not_link_tests(self):
         self.assert_found(self.found("engine/a.cc", '"gtest/gtest.h"'), "tests")
@@ -513,17 +512,16 @@ class Layering(Planted):
         good = ["//raft:raft", "//base:values"]
         self.assertEqual(layering_check.link_problems("raft", good), [])
         for bad in ("//base:env", "//base:core", "//base:random_seed.cc",
-                    "//engine:store", "//third_party/system:grpc",
-                    "//third_party/system:zstd"):
+                    "//engine:store", "//tools/third_party/system:grpc",
+                    "//tools/third_party/system:zstd"):
             self.assert_found(
                 layering_check.link_problems("raft", good + [bad]), bad)
-        messages = ["//proto:messages_cc", "//third_party/system:protobuf"]
-        self.assertEqual(layering_check.link_problems("server", messages), [])
+        messages = ["//node/proto:messages_cc", "//tools/third_party/system:protobuf"]
+        self.assertEqual(layering_check.link_problems("node", messages), [])
         self.assertEqual(len(layering_check.link_problems("wal", messages)), 2)
 
     def test_the_server_links_no_db(self):
-        self.assertEqual(layering_check.link_problems("stratad", ["//db:lock_queue"]), [])
-        self.assert_found(layering_check.link_problems("stratad", ["//db:db"]), "//db:db")
+        self.assert_found(layering_check.link_problems("stratad", ["//library/db:db"]), "//library/db:db")
 
     def test_an_empty_query_proves_nothing(self):
         self.assert_found(layering_check.link_problems("raft", []), "nothing")
@@ -562,8 +560,8 @@ class Scripts(Planted):
         return "\n".join(script_check.problems(self.top, set(older)))
 
     def test_javascript(self):
-        self.assertEqual(self.found("member/console/page/a.js", "export const a = document.body?.id;\n"), "")
-        self.assertIn("no-undef", self.found("member/console/page/a.js", "export const a = documnet;\n"))
+        self.assertEqual(self.found("extras/console/page/a.js", "export const a = document.body?.id;\n"), "")
+        self.assertIn("no-undef", self.found("extras/console/page/a.js", "export const a = documnet;\n"))
 
     def test_shell_without_a_suffix(self):
         self.assertEqual(self.found("tools/a", '#!/bin/bash\nrm "$1"\n'), "")
@@ -575,8 +573,8 @@ class TidyFilter(unittest.TestCase):
 
     def test_it_matches_each_header_of_the_tree(self):
         pattern = re.search(r"^HeaderFilterRegex: '(.*)'$", tree.read(tree.root(), ".clang-tidy"), re.MULTILINE)[1]
-        names = tree.cplusplus(tree.root()) + ["a_new/folder.h", "proto/rpc.pb.h"]
-        self.assertEqual([name for name in names if not re.search(pattern, "./" + name)], ["proto/rpc.pb.h"])
+        names = tree.cplusplus(tree.root()) + ["a_new/folder.h", "node/proto/rpc.pb.h"]
+        self.assertEqual([name for name in names if not re.search(pattern, "./" + name)], ["node/proto/rpc.pb.h"])
 
 
 class Documents(Planted):

@@ -6,9 +6,9 @@
   one of the few tools a newcomer needs before there is anything of ours.
 - A `c`, `cpp` or `python` block stands, but for its indentation, in a file of docs/examples,
   which is compiled and run. A tutorial's blocks are run from the page, by tests/operate/tutorial_test.py.
-- A `console` block is run by readme_test, by tutorial_test, or by manual_test of tests/operate or tests/postgres.
+- A `console` block is run by readme_test, by tutorial_test, or by manual_test of tests/operate or tests/replication/postgres.
 - Each page of docs/ is listed in exactly one part of docs/README.md.
-- The manual writes a prefix, a time and a person in one way. tests/commands/slips_test.py checks the same of the help.
+- The manual writes a prefix, a time and a person in one way. tests/etcd/commands/slips_test.py checks the same of the help.
 """
 import re
 import shlex

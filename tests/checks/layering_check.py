@@ -12,38 +12,33 @@ import tree
 
 _INCLUDE = re.compile(r'^\s*#\s*include\s+(?:"([^"]+)"|<([^>]+)>)', re.MULTILINE)
 
+_ABOVE_NODE = r"//(rpc|library|extras|server|cmd|bench|tests)\b"
+_ABOVE_STORAGE = r"//node\b|" + _ABOVE_NODE
+_SYSTEM = "//tools/third_party/system:"
 # What may never be in the closure of a module's library, by its label.
 LINKS_NOT = {
-    "base": r"//(engine|raft|wal|snapshot|server|rpc|client|member|proto|cmd|bench|tests)\b",
-    "engine": r"//(raft|wal|snapshot|server|rpc|client|member|proto|cmd|bench|tests)\b",
+    "base": r"//(engine|raft|wal|snapshot)\b|" + _ABOVE_STORAGE,
+    "engine": r"//(raft|wal|snapshot)\b|" + _ABOVE_STORAGE,
     # Of base the values alone, of the system's libraries none: nothing that
     # could do I/O, read a clock, start a thread or make chance.
-    "raft": r"//(engine|wal|snapshot|server|rpc|client|member|proto|cmd|bench|tests)\b|"
-            r"//base:(core|base|.*(env|loop|timer|logger|seed).*)$|"
-            r"//third_party/system:",
-    # The HTTP server's account of memory is the one part of server/ that needs only base.
-    "strata_raft": r"//(engine|db|client|member|proto|cmd|bench|tests)\b|//server\b(?!/load:(budget|call_origin))|"
-                   r"//third_party/system:(leveldb|nghttp2)",
-    "strata_wal": r"//(engine|db|snapshot|server|rpc|client|member|proto|cmd|bench|tests)\b|//third_party/system:",
-    "wal": r"//(engine|snapshot|server|rpc|client|member|proto|cmd|bench|tests)\b",
-    "snapshot": r"//(engine|wal|server|rpc|client|member|proto|cmd|bench|tests)\b",
-    "server": r"//(rpc|client|member|cmd|bench|tests)\b",
-    "strata": r"//(rpc|client|member|cmd|bench|tests)\b",
+    "raft": rf"//(engine|wal|snapshot)\b|{_ABOVE_STORAGE}|//base:(core|base|.*(env|loop|timer|logger|seed).*)$|{_SYSTEM}",
+    # The HTTP server's account of memory is the one part of node/ that needs only base.
+    "strata_raft": r"//(engine|library(?!/raft)|extras|server|cmd|bench|tests)\b|"
+                   rf"//node\b(?!/limits/load:(budget|call_origin))|{_SYSTEM}(leveldb|nghttp2)",
+    "strata_wal": rf"//(engine|snapshot)\b|{_ABOVE_STORAGE}|{_SYSTEM}",
+    "strata_client": rf"//(wal|extras|server|cmd|bench|tests)\b|//engine(/btree|:store)|{_SYSTEM}leveldb",
+    "wal": r"//(engine|snapshot)\b|" + _ABOVE_STORAGE,
+    "snapshot": r"//(engine|wal)\b|" + _ABOVE_STORAGE,
+    "node": _ABOVE_NODE,
+    "strata": r"//(rpc|library/(client|member)|server|cmd|bench|tests)\b",
     # The server has no Db. The linker would discard that code, but `make server` would still compile it.
-    "stratad": r"//db\b(?!:lock_queue)|//(bench|tests)\b",
+    "stratad": r"//(library|bench|tests)\b",
 }
 # The four modules and base know neither of these libraries; what is above them
 # and below rpc/ knows the messages.
-NO_GRPC = r"//third_party/system:(grpc|absl|pq)"
-NO_PROTOBUF = r"//third_party/system:protobuf"
-KNOW_MESSAGES = ("server", "strata", "stratad")
-
-
-def folder_of(path):
-    nested = "/".join(path.split("/")[:2])
-    if nested in layers.MAY_INCLUDE and "/" in nested:
-        return nested
-    return path.split("/")[0] if "/" in path else ""
+NO_GRPC = r"//tools/third_party/system:(grpc|absl|pq)"
+NO_PROTOBUF = r"//tools/third_party/system:protobuf"
+KNOW_MESSAGES = ("node", "strata", "stratad")
 
 
 def is_test_code(name):
@@ -52,57 +47,49 @@ def is_test_code(name):
 
 def library_problem(name, included):
     """Why `name` may not include this header of others, or None."""
-    folder = folder_of(name)
     for prefix, folders in layers.LIBRARIES.items():
-        if included.startswith(prefix) and folder not in folders and \
+        if included.startswith(prefix) and not name.startswith(tuple(folder + "/" for folder in folders)) and \
                 not is_test_code(name):
             return f"<{included}> is for {', '.join(folders) or 'tests'} only"
     # A test is a program: it may print what it found.
-    if folder in layers.PURE and included in layers.IMPURE_SYSTEM and \
-            not name.endswith("_test.cc"):
-        return f"{folder}/ does no I/O and knows no clock: not <{included}>"
+    if os.path.dirname(name) in layers.PURE and included in layers.IMPURE_SYSTEM and not name.endswith("_test.cc"):
+        return f"raft/ does no I/O and knows no clock: not <{included}>"
     return None
 
 
 def order_problem(name, included):
-    """Why a file may not include one of its own module's, or None."""
-    if is_test_code(name):
+    """Why a file of the product may not include this one by the order of the folders, or None."""
+    here, there = (layers.SAME_PLACE.get(folder, folder) for folder in map(os.path.dirname, (name, included)))
+    if here not in layers.ORDER:
+        return f"{here}/ is not in the ORDER of tests/checks/layers.py"
+    if included.startswith(layers.PUBLIC):
         return None
-    order = layers.FOLDERS.get(folder_of(name), [])
-    here, there = (layers.SAME_LAYER.get(folder, folder) for folder in map(os.path.dirname, (name, included)))
-    if here not in order:
-        return f"{here}/ is not among the FOLDERS of tests/checks/layers.py"
-    if there in order and order.index(there) > order.index(here):
+    if layers.TEST_FOLDER in included or included.startswith("tests/"):
+        return f"{included} is for tests only"
+    if there not in layers.ORDER or layers.ORDER.index(there) > layers.ORDER.index(here):
         return f"{here}/ is below {there}/: not {included}"
     return None
 
 
 def include_problem(name, quoted, angled):
     """Why `name` may not include this, or None. One of the two is None."""
-    folder = folder_of(name)
-    if folder in layers.SEE_ALL:
-        own = quoted and folder in layers.FOLDERS and folder_of(quoted) == folder
-        return order_problem(name, quoted) if own else None
-    if quoted and layers.TEST_FOLDER in quoted and not is_test_code(name):
-        return f"{quoted} is for tests only"
+    if name.startswith(layers.OUTSIDE):
+        return None
     if angled or quoted.startswith(tuple(layers.LIBRARIES)):
         return library_problem(name, angled or quoted)
-    if quoted.startswith(layers.FOR_TESTS) and is_test_code(name):
+    if name.startswith(layers.LAYERS) and quoted.startswith(layers.EXTRAS):
+        return f"no layer may include an extra: not {quoted}"
+    if is_test_code(name) and quoted.startswith(layers.FOR_TESTS):
         return None
-    if folder not in layers.MAY_INCLUDE:
-        return f"{folder}/ is not in tests/checks/layers.py"
-    allowed = list(layers.MAY_INCLUDE[folder])
-    allowed += [layers.PUBLIC] + ([folder + "/"] if folder else [])
-    module = folder_of(quoted)
-    if not quoted.startswith(tuple(allowed)) or ("/" in module and module + "/" not in allowed) or \
-            (folder != "rpc" and quoted.endswith(layers.SERVICES)):
-        return f"{folder}/ may include {' '.join(allowed)}, not {quoted}"
-    if folder and quoted.startswith(folder + "/"):
-        why = order_problem(name, quoted)
-        if why:
-            return why
-    if folder in layers.PURE and quoted in layers.IMPURE_BASE:
-        return f"{folder}/ does no I/O and knows no clock: not {quoted}"
+    if not is_test_code(name) and (why := order_problem(name, quoted)):
+        return why
+    if quoted.endswith(layers.SERVICES) and not is_test_code(name):
+        return f"{quoted} is for tests only"
+    folder = max((folder for folder in layers.ONLY if name.startswith(folder)), key=len, default=None)
+    if folder and not quoted.startswith(allowed := (folder, layers.PUBLIC, *layers.ONLY[folder])):
+        return f"{folder} may include {' '.join(allowed)}, not {quoted}"
+    if os.path.dirname(name) in layers.PURE and quoted in layers.IMPURE_BASE:
+        return f"raft/ does no I/O and knows no clock: not {quoted}"
     return None
 
 

@@ -13,12 +13,12 @@ import tree
 
 HEADER = "include/strata/db.h"
 # These draw their calls from a seed, and compare each result with a truth.
-MODELS = ("tests/whole/", "tests/api/model_test.cc")
+MODELS = ("tests/correctness/whole/", "tests/library/api/model_test.cc")
 UNMODELED = {
     "NewLocalView": "it may be stale by any amount, so no truth can call its result wrong",
     "Leases": "it is ListLeases without the error",
     "closed": "it reads a flag that Close sets",
-    "GetArchiveStatus": "it reports lags and sizes, which no truth knows; tests/archive has its cases",
+    "GetArchiveStatus": "it reports lags and sizes, which no truth knows; tests/backup/archive has its cases",
 }
 
 
@@ -34,7 +34,7 @@ def problems(top: pathlib.Path, unmodeled: Mapping[str, str]) -> list[str]:
     made = set(re.findall(r"(?:\b(?:db_?|db\(\)|reader_)\s*->|\bBy\([\w.]*\)\s*->|\bDb::)\s*(?=(\w+)\()", code))
     calls = calls_of_db(top)
     return [
-        *(f"{HEADER}: no seeded model calls Db::{call}; add it to the workload in tests/whole/, or give a reason in "
+        *(f"{HEADER}: no seeded model calls Db::{call}; add it to the workload in tests/correctness/whole/, or give a reason in "
           "UNMODELED of tests/checks/model_check.py" for call in sorted(calls - made - unmodeled.keys())),
         *(f"remove {call} from UNMODELED, because {'a model calls it' if call in calls else 'Db has no such call'}"
           for call in sorted(unmodeled.keys() - (calls - made))),

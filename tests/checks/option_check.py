@@ -23,8 +23,8 @@ OPEN_OPTIONS = "DbOptions"
 @dataclasses.dataclass(frozen=True)
 class Binding:
     """Where the bindings take the fields of one struct."""
-    c: Sequence[str]  # the functions in bindings/c/ that build it
-    python: str  # a function or a method in bindings/python/strata/
+    c: Sequence[str]  # the functions in library/c/ that build it
+    python: str  # a function or a method in library/python/strata/
     renamed: Mapping[str, str] = dataclasses.field(default_factory=dict)  # the parameters that have another name
 
 
@@ -164,7 +164,7 @@ def read_options(top: pathlib.Path) -> dict[str, list[str]]:
 def read_c_functions(top: pathlib.Path) -> dict[str, str]:
     functions = {}
     for name in tree.cplusplus(top):
-        if name.startswith("bindings/c/"):
+        if name.startswith("library/c/"):
             text = tree.read(top, name)
             lines = text.splitlines()
             for function, first, count in source.functions(text):
@@ -189,7 +189,7 @@ class PythonApi:
         self.blocking = blocking
         self.definitions: dict[str, ast.FunctionDef | ast.AsyncFunctionDef | ast.Assign] = {}
         self.bases: dict[str, list[str]] = {}
-        for path in sorted((top / "bindings/python/strata").glob("*.py*")):
+        for path in sorted((top / "library/python/strata").glob("*.py*")):
             if path.suffix in (".py", ".pyi") and ("aio" in path.name) == (blocking is not None):
                 self.add(ast.parse(path.read_text(encoding="utf-8")).body, "")
 

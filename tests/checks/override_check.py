@@ -92,7 +92,7 @@ def problems(top: pathlib.Path, defaults: dict[str, set[str]]) -> list[str]:
         wanted = defaults.get(name, set())
         where = f"{classes[name].file}: {name}"
         found += [f"{where} does not override {method}; implement it (a read of a local store: in "
-                  "db/embed/store_db.h), forward it in db/forwarding_db.h, or add it to DEFAULTS in "
+                  "library/embedded/store_db.h), forward it in library/db/forwarding_db.h, or add it to DEFAULTS in "
                   "tests/checks/override_check.py" for method in sorted(missing - wanted)]
         found += [f"{where}: remove {method} from its DEFAULTS" for method in sorted(wanted - missing)]
     return found

@@ -78,7 +78,7 @@ def main():
         try:
             wait_until_healthy(process, env)
             text = tree.read(ROOT, "README.md").replace("127.0.0.1:2379", endpoint)
-            # tests/postgres/manual_test.py runs this section.
+            # tests/replication/postgres/manual_test.py runs this section.
             text = re.sub(r"#### The server on PostgreSQL\n.*?(?=\n##)", "", text, flags=re.DOTALL)
             found = session_problems(text, pathlib.Path(folder, "checkout"), stratactl, env)
             found += hinted_problems(printed.read_text(errors="replace"))

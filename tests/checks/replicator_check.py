@@ -1,6 +1,6 @@
-"""The node knows its replicator only as server/replication/replicator.h.
+"""The node knows its replicator only as node/replication/replicator.h.
 
-One file chooses and builds it. No other, outside of server/replication, names
+One file chooses and builds it. No other, outside of node/replication, names
 an implementation, includes its header, or asks which one runs.
 """
 import pathlib
@@ -10,8 +10,8 @@ import layering_check
 import source
 import tree
 
-HOME = "server/replication/"
-CHOOSER = ("server/node/replicators.h", "server/node/replicators.cc")
+HOME = "node/replication/"
+CHOOSER = ("node/replicators.h", "node/replicators.cc")
 
 _DOWNCAST = re.compile(r"_cast\s*<[^>]*\wReplicator\b")
 _NAME = re.compile(r"\b(Local|Raft|Shared|Standby)Replicator\w*|\balone\s*\(\s*\)|"

@@ -35,7 +35,7 @@ class RunTestsTest(unittest.TestCase):
     def setUpClass(cls):
         work = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.top = work / "workspace"
-        stubs = "".join(f'local_repository(name = "{name}", path = "{tree.root()}/third_party/bazel/{name}")\n'
+        stubs = "".join(f'local_repository(name = "{name}", path = "{tree.root()}/tools/third_party/bazel/{name}")\n'
                         for name in ("rules_cc", "rules_java", "remote_coverage_tools"))
         startup = tree.read(tree.root(), ".bazelrc").split("\n\n")[0]
         files = {"WORKSPACE": stubs, ".bazelrc": f"{startup}\nstartup --output_base={work}/output\n",

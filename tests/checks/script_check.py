@@ -8,7 +8,7 @@ import re
 import python_check
 import tree
 
-NPM = tree.root() / "third_party/npm"
+NPM = tree.root() / "tools/third_party/npm"
 ESLINT = [str(NPM / "node_modules/.bin/eslint"), "--config", str(NPM / "eslint.config.mjs")]
 SHELLCHECK = ["shellcheck", "--format=gcc", "--external-sources", "--source-path=SCRIPTDIR"]
 SHEBANG = re.compile(rb"#!.*\b(ba|da)?sh\b")

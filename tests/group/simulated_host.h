@@ -12,8 +12,8 @@
 
 #include "base/testing/fake_env.h"
 #include "raft/group/member.h"
-#include "tests/sim/member_loop.h"
-#include "tests/sim/network.h"
+#include "tests/correctness/sim/member_loop.h"
+#include "tests/correctness/sim/network.h"
 
 namespace strata::sim {
 

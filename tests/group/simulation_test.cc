@@ -14,8 +14,8 @@
 #include "base/check.h"
 #include "base/testing/recording_logger.h"
 #include "tests/group/simulated_host.h"
-#include "tests/plants/planted.h"
-#include "tests/sim/stopped_disk.h"
+#include "tests/correctness/plants/planted.h"
+#include "tests/correctness/sim/stopped_disk.h"
 
 namespace strata::sim {
 namespace {

@@ -20,7 +20,7 @@ import certificates
 import server
 
 # In the source tree: where the link to this file in the runfiles leads.
-MINIO = pathlib.Path(__file__).resolve().parents[2] / "third_party/conda/bin/minio"
+MINIO = pathlib.Path(__file__).resolve().parents[2] / "tools/third_party/conda/bin/minio"
 needed = unittest.skipUnless(MINIO.exists(), "needs MinIO from conda-forge: install micromamba, and run `make setup`")
 
 ACCESS_KEY = "strata-test"

@@ -20,7 +20,7 @@ import urllib.request
 from gateway import encoded
 
 # The programs of etcd 3.4 and 3.5, which tools/etcd_releases puts into the source tree.
-_RELEASES = pathlib.Path(__file__).resolve().parents[2] / "third_party/etcd"
+_RELEASES = pathlib.Path(__file__).resolve().parents[2] / "tools/third_party/etcd"
 ETCD = str(_RELEASES / "3.4/etcd")
 ETCDCTL = str(_RELEASES / "3.4/etcdctl")
 _NEWER = _RELEASES / "3.5"

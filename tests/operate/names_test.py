@@ -15,7 +15,7 @@ import asked
 import cluster
 
 HANDLING = "grpc_server_handling_seconds_bucket"
-# Have a value only while an alarm is raised, with TLS (see tests/tls), or with a limit (tests/e2e).
+# Have a value only while an alarm is raised, with TLS (see tests/etcd/tls), or with a limit (tests/server/e2e).
 SOMETIMES = {"etcd_debugging_server_alarms", "strata_certificate_expiry_timestamp_seconds",
              "strata_prefix_limit_used_ratio"}
 

@@ -1,4 +1,4 @@
-"""The C++ toolchain of --config=arm64: Debian's cross compiler, and third_party/arm64."""
+"""The C++ toolchain of --config=arm64: Debian's cross compiler, and tools/third_party/arm64."""
 
 # The flags are those that Bazel chooses for the machine's own gcc.
 _BUILD = """
@@ -75,7 +75,7 @@ cc_toolchain_config(
 """
 
 def _arm64_toolchain_impl(ctx):
-    libraries = ctx.path(Label("//:WORKSPACE")).dirname.get_child("third_party").get_child("arm64")
+    libraries = ctx.path(Label("//:WORKSPACE")).dirname.get_child("tools").get_child("third_party").get_child("arm64")
     if not libraries.get_child("packages").exists:
         fail("the libraries for arm64 are missing; run tools/setup arm64")
     ctx.symlink(str(libraries) + "/emulator/usr/bin/qemu-aarch64", "qemu-aarch64")

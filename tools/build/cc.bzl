@@ -20,21 +20,21 @@ _TEST_EFFORTS = [["-O0", "-U_FORTIFY_SOURCE"], ["-O1", "-Wno-maybe-uninitialized
 _WITH_MESSAGES = [
     "//cmd/ctl:command",
     "//cmd/ctl/output:output",
-    "//member:options",
-    "//proto:messages_cc",
-    "//proto:services_cc",
+    "//server:options",
+    "//node/proto:messages_cc",
+    "//node/proto:services_cc",
     "//rpc:services",
     "//rpc/api:api",
     "//rpc/testing:member",
-    "//server:directory",
-    "//server:node",
-    "//server:sim_node",
-    "//server:state",
-    "//server:test_requests",
-    "//server/auth:auth",
-    "//server/space:space",
-    "//server/tenants:tenants",
-    "//tests/sim:cluster",
+    "//node:directory",
+    "//node:node",
+    "//node:sim_node",
+    "//node:state",
+    "//node:test_requests",
+    "//node/auth:auth",
+    "//node/limits/space:space",
+    "//node/limits/tenants:tenants",
+    "//tests/correctness/sim:cluster",
 ]
 
 def _absolute(label):
@@ -84,7 +84,7 @@ def cc_binary(name, srcs, deps = [], **kwargs):
 def cc_test(name, srcs, deps = [], size = "medium", **kwargs):
     # Optimizing a test's own code takes longer than it saves. What it tests is as shipped.
     effort = _TEST_EFFORTS[0 if size == "small" else 1]
-    variant = "_gtest" + effort[0] if "//third_party/system:gtest" in str(deps) else ""
+    variant = "_gtest" + effort[0] if "//tools/third_party/system:gtest" in str(deps) else ""
     kwargs.update(_with_precompiled(srcs, deps, variant, effort))
     _cc_test(name = name, srcs = _sources(name, srcs), size = size, **kwargs)
 

@@ -8,8 +8,8 @@ import collections
 import json
 import sys
 
-FOLDERS = ("base/", "engine/", "raft/", "wal/", "snapshot/", "server/", "rpc/",
-           "readable/", "cmd/", "strata.")
+FOLDERS = ("base/", "engine/", "raft/", "wal/", "snapshot/", "node/", "rpc/",
+           "library/", "recipes/", "plugins/", "extras/", "server/", "cmd/")
 
 
 def is_product(name):

@@ -3,7 +3,7 @@
 load("@strata_rules//:defs.bzl", "cc_library")
 
 def kubernetes_schema(name, types):
-    """A cc_library with GeneratedSchema (readable/schema.h), from the filegroup `types`, which may be empty."""
+    """A cc_library with GeneratedSchema (extras/readable/schema.h), from the filegroup `types`, which may be empty."""
     script = "//tools/build:kubernetes_schema.py"
     native.genrule(
         name = name + "_gen",

@@ -1,7 +1,7 @@
 """Writes the descriptors of Kubernetes' kinds as C++: kubernetes_schema.py OUT [FILE...]
 
 An API package's generated.proto has the fields' numbers and types. Only its Go files name the group, and say in
-their tags how a field appears in JSON. readable/schema.h describes the output.
+their tags how a field appears in JSON. extras/readable/schema.h describes the output.
 """
 import pathlib
 import re

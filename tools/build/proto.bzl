@@ -13,7 +13,7 @@ def _generate(name, srcs, protos, flags, suffix):
     The last of `flags` is the one that takes a folder, up to its "=".
 
     protobuf registers each file under its path, once per process. Ours get the prefix
-    strata/, so that they cannot collide with a program's own proto/auth.proto.
+    strata/, so that they cannot collide with a program's own node/proto/auth.proto.
     """
     stems = [src[:-len(".proto")] for src in srcs]
     hdrs = [stem + suffix + ".h" for stem in stems]
@@ -74,7 +74,7 @@ def cc_proto_gen(name, srcs, together = [], deps = [], visibility = None):
         hdrs = hdrs,
         copts = ["-w"],
         visibility = visibility,
-        deps = deps + ["//third_party/system:protobuf"],
+        deps = deps + ["//tools/third_party/system:protobuf"],
     )
 
 def cc_grpc_gen(name, srcs, messages, visibility = None):
@@ -101,6 +101,6 @@ def cc_grpc_gen(name, srcs, messages, visibility = None):
         visibility = visibility,
         deps = [
             messages,
-            "//third_party/system:grpc",
+            "//tools/third_party/system:grpc",
         ],
     )

@@ -11,7 +11,7 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/live/patience.h"
-#include "cmd/text/encoding.h"
+#include "base/cli/encoding.h"
 #include "rpc/x509/identity.h"
 #include "rpc/x509/pem.h"
 #include "snapshot/db_snapshot.h"

@@ -4,7 +4,7 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/requests.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 namespace strata::ctl {
 namespace {

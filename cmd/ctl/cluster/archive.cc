@@ -5,7 +5,7 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/live/patience.h"
-#include "server/base_call.h"
+#include "node/common/base_call.h"
 
 namespace strata::ctl {
 namespace {

@@ -6,7 +6,7 @@
 #include "cmd/ctl/cluster/endpoints.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
-#include "cmd/line/numbers.h"
+#include "base/cli/numbers.h"
 #include "cmd/utl/utl.h"
 
 namespace strata::ctl {

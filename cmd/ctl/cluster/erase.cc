@@ -1,4 +1,4 @@
-#include "client/store/erase.h"
+#include "library/client/erase.h"
 
 #include <ostream>
 

@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "cmd/ctl/live/inbox.h"
-#include "cmd/line/numbers.h"
+#include "base/cli/numbers.h"
 
 namespace strata::ctl {
 namespace {

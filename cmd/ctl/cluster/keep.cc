@@ -10,7 +10,7 @@
 #include "cmd/ctl/output/text.h"
 #include "cmd/history/purge.h"
 #include "cmd/history/rules.h"
-#include "server/tenants/usage.h"
+#include "node/limits/tenants/usage.h"
 
 namespace strata::ctl {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/tenants/limit.h"
+#include "node/limits/tenants/limit.h"
 
 #include <memory>
 #include <string>
@@ -10,7 +10,7 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/history/suggest.h"
-#include "server/tenants/usage.h"
+#include "node/limits/tenants/usage.h"
 
 namespace strata::ctl {
 namespace {

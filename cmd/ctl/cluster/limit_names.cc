@@ -6,7 +6,7 @@
 #include <array>
 #include <optional>
 
-#include "server/callers/caller.h"
+#include "node/limits/callers/caller.h"
 
 namespace strata::ctl {
 namespace {

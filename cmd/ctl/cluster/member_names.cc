@@ -4,8 +4,8 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
-#include "cmd/line/numbers.h"
-#include "cmd/text/strings.h"
+#include "base/cli/numbers.h"
+#include "base/cli/strings.h"
 
 namespace strata::ctl {
 namespace {

@@ -8,7 +8,7 @@
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/live/patience.h"
-#include "server/promote_call.h"
+#include "node/common/promote_call.h"
 
 namespace strata::ctl {
 namespace {

@@ -9,7 +9,7 @@
 #include "base/bytes.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/patience.h"
-#include "server/stats/status_extension.h"
+#include "node/stats/status_extension.h"
 
 namespace strata::ctl {
 namespace {

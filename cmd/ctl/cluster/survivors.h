@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "cmd/ctl/command.h"
-#include "server/rejoin/recovery_call.h"
+#include "node/cluster/rejoin/recovery_call.h"
 
 // Queries members that may have no quorum, and therefore allow no login.
 namespace strata::ctl {

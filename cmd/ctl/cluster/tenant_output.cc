@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "cmd/ctl/output/text.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 namespace strata::ctl {
 namespace {

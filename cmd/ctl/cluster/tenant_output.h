@@ -8,12 +8,12 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/output/json_writer.h"
 #include "cmd/ctl/output/table.h"
-#include "server/tenants/limit.h"
+#include "node/limits/tenants/limit.h"
 
 // What `usage` and `limit` share.
 namespace strata::ctl {
 
-// Calls a method of server/tenants/usage.h, and explains it if it is missing.
+// Calls a method of node/limits/tenants/usage.h, and explains it if it is missing.
 StatusOr<std::string> CallTenants(Context& context, std::string_view method,
                                   std::string request,
                                   const client::CallSettings& settings);

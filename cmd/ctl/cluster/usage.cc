@@ -1,4 +1,4 @@
-#include "server/tenants/usage.h"
+#include "node/limits/tenants/usage.h"
 
 #include <algorithm>
 #include <chrono>
@@ -19,7 +19,7 @@
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/output/text.h"
 #include "cmd/history/rules.h"
-#include "server/callers/ledger.h"
+#include "node/limits/callers/ledger.h"
 
 namespace strata::ctl {
 namespace {

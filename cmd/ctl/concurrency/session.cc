@@ -4,8 +4,8 @@
 #include <limits>
 #include <utility>
 
-#include "client/refusals.h"
-#include "client/store/codec.h"
+#include "rpc/channel/refusals.h"
+#include "rpc/channel/codec.h"
 
 namespace strata::ctl {
 namespace {

@@ -5,14 +5,14 @@
 #include <string>
 
 #include "base/status.h"
-#include "client/store/renewals.h"
+#include "rpc/channel/renewals.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/live/loop_bound.h"
 #include "cmd/ctl/live/watch_feed.h"
-#include "db/lock_queue.h"
-#include "proto/rpc.pb.h"
+#include "node/common/lock_queue.h"
+#include "node/proto/rpc.pb.h"
 
 namespace strata::ctl {
 

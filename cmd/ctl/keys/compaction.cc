@@ -2,8 +2,8 @@
 
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
-#include "cmd/line/numbers.h"
-#include "cmd/text/point_in_time.h"
+#include "base/cli/numbers.h"
+#include "base/cli/point_in_time.h"
 #include "engine/stamp.h"
 #include "strata/db.h"
 

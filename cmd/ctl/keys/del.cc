@@ -8,7 +8,7 @@
 #include "cmd/ctl/keys/hints.h"
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/history/suggest.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 namespace strata::ctl {
 namespace {

@@ -1,7 +1,7 @@
 #include <memory>
 
 #include "base/text.h"
-#include "client/store/download.h"
+#include "library/client/download.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/hints.h"
@@ -11,10 +11,10 @@
 #include "cmd/history/object_flags.h"
 #include "cmd/history/point.h"
 #include "cmd/history/suggest.h"
-#include "db/key_intervals.h"
+#include "library/db/key_intervals.h"
 #include "engine/errors.h"
-#include "readable/manifest.h"
-#include "server/state/convert.h"
+#include "extras/readable/manifest.h"
+#include "node/state/convert.h"
 #include "strata/sources.h"
 
 namespace strata::ctl {

@@ -7,10 +7,10 @@
 
 #include "base/strings.h"
 #include "cmd/ctl/live/interrupts.h"
-#include "cmd/line/archive_flags.h"
-#include "cmd/line/temp_dir.h"
+#include "cmd/common/archive_flags.h"
+#include "base/cli/temp_dir.h"
 #include "cmd/utl/common/progress.h"
-#include "db/archived/archive_db.h"
+#include "library/archived/archive_db.h"
 
 namespace strata::ctl {
 namespace {

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <utility>
 
-#include "cmd/line/numbers.h"
-#include "cmd/text/strings.h"
+#include "base/cli/numbers.h"
+#include "base/cli/strings.h"
 
 namespace strata::ctl {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "base/strings.h"
 #include "cmd/ctl/line.h"
-#include "cmd/line/outcome.h"
-#include "proto/rpc.pb.h"
+#include "base/cli/outcome.h"
+#include "node/proto/rpc.pb.h"
 
 // Builds the requests of get, put and del, as commands and as lines of a
 // transaction.

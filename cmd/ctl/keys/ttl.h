@@ -2,7 +2,7 @@
 
 #include "base/status.h"
 #include "cmd/ctl/command.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 
 // Writes whose puts may have a TTL. Those go to Strata's own service, because
 // etcd's would ignore the TTL. A server without it returns Unimplemented.

@@ -12,8 +12,8 @@
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/ttl.h"
 #include "cmd/ctl/keys/txn_text.h"
-#include "cmd/text/encoding.h"
-#include "cmd/text/strings.h"
+#include "base/cli/encoding.h"
+#include "base/cli/strings.h"
 
 namespace strata::ctl {
 namespace {

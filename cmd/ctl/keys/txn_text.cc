@@ -8,8 +8,8 @@
 #include "base/utf8.h"
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/ctl/line.h"
-#include "cmd/line/numbers.h"
-#include "cmd/text/strings.h"
+#include "base/cli/numbers.h"
+#include "base/cli/strings.h"
 
 namespace strata::ctl {
 namespace {

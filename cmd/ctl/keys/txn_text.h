@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "cmd/line/outcome.h"
-#include "proto/rpc.pb.h"
+#include "base/cli/outcome.h"
+#include "node/proto/rpc.pb.h"
 
 // Parses the input lines of txn and `watch -i`:
 //

@@ -8,7 +8,7 @@
 
 #include "base/status.h"
 #include "cmd/ctl/line.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 
 // The arguments of `watch`, from its command line or a line of `watch -i`.
 namespace strata::ctl {

@@ -4,8 +4,8 @@
 #include <memory>
 #include <utility>
 
-#include "client/channel.h"
-#include "client/waiter.h"
+#include "rpc/channel/channel.h"
+#include "rpc/channel/waiter.h"
 
 namespace strata::ctl {
 

@@ -13,7 +13,7 @@
 #include <system_error>
 
 #include "base/text.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 namespace strata::ctl {
 namespace {

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "cmd/line/outcome.h"
+#include "base/cli/outcome.h"
 
 namespace strata::ctl {
 

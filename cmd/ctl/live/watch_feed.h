@@ -2,10 +2,10 @@
 
 #include <functional>
 
-#include "client/channel.h"
-#include "client/store/watches.h"
+#include "rpc/channel/channel.h"
+#include "rpc/channel/watches.h"
 #include "cmd/ctl/live/loop_bound.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 
 namespace strata::ctl {
 

@@ -2,7 +2,7 @@
 #include "base/text.h"
 #include "cmd/ctl/output/formats.h"
 #include "cmd/ctl/output/text.h"
-#include "server/message_text.h"
+#include "node/common/message_text.h"
 
 namespace strata::ctl {
 namespace {

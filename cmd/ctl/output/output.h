@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 
 // stratactl's output. For the same response it prints the same bytes as etcdctl
 // in each format, so that scripts keep working.

@@ -4,7 +4,7 @@
 #include "cmd/ctl/output/permissions.h"
 #include "cmd/ctl/output/rows.h"
 #include "cmd/ctl/output/text.h"
-#include "server/message_text.h"
+#include "node/common/message_text.h"
 
 namespace strata::ctl {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 // Formats values as etcdctl, a Go program, does.
 namespace strata::ctl {

@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "cmd/ctl/output/json_writer.h"
 #include "cmd/ctl/output/table.h"
-#include "cmd/line/numbers.h"
+#include "base/cli/numbers.h"
 
 namespace strata::ctl {
 namespace {

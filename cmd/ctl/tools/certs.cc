@@ -13,7 +13,7 @@
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/output/table.h"
 #include "cmd/ctl/tools/cert_directory.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 #include "rpc/x509/identity.h"
 #include "rpc/x509/issue.h"
 

@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "client/http2_connector.h"
+#include "rpc/channel/http2_connector.h"
 #include "rpc/http/client.h"
 #include "rpc/net/endpoint.h"
 #include "rpc/net/tls.h"

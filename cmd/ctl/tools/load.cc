@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/random.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 
 namespace strata::ctl {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/loop.h"
-#include "client/channel.h"
+#include "rpc/channel/channel.h"
 
 namespace strata::ctl {
 

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/login.h"
-#include "client/refusals.h"
+#include "rpc/channel/login.h"
+#include "rpc/channel/refusals.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/requests.h"

@@ -2,13 +2,13 @@
 #include <optional>
 #include <string>
 
-#include "client/store/download.h"
+#include "library/client/download.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/output/text.h"
 #include "cmd/ctl/tools/snapshot.h"
 #include "cmd/utl/common/progress.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::ctl {

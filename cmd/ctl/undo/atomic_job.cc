@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/host/threads.h"
-#include "db/undo/key_rules.h"
+#include "library/db/undo/key_rules.h"
 
 namespace strata::ctl::undo {
 namespace {

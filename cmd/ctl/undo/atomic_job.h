@@ -7,7 +7,7 @@
 
 #include "base/status.h"
 #include "cmd/ctl/undo/cluster_job.h"
-#include "db/undo/atomic_write.h"
+#include "library/db/undo/atomic_write.h"
 
 namespace strata::ctl::undo {
 

@@ -9,7 +9,7 @@
 
 #include "base/env.h"
 #include "base/status.h"
-#include "db/undo/change.h"
+#include "library/db/undo/change.h"
 
 // The files that keep the changes of an undo out of memory.
 // README.md describes the format.

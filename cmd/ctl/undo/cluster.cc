@@ -5,7 +5,7 @@
 
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/watch_feed.h"
-#include "engine/history_gap.h"
+#include "engine/history/history_gap.h"
 
 namespace strata::ctl::undo {
 namespace {

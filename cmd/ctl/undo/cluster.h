@@ -9,7 +9,7 @@
 #include "base/loop.h"
 #include "base/status.h"
 #include "cmd/ctl/command.h"
-#include "proto/rpc.pb.h"
+#include "node/proto/rpc.pb.h"
 #include "strata/db.h"
 
 namespace strata::ctl::undo {

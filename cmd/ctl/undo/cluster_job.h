@@ -5,7 +5,7 @@
 #include "base/status.h"
 #include "cmd/ctl/undo/cluster.h"
 #include "cmd/ctl/undo/plan.h"
-#include "db/undo/applier.h"
+#include "library/db/undo/applier.h"
 
 namespace strata::ctl::undo {
 

@@ -3,16 +3,16 @@
 #include <algorithm>
 #include <utility>
 
-#include "archive/format/names.h"
+#include "extras/archive/format/names.h"
 #include "cmd/ctl/undo/deletion.h"
 #include "cmd/ctl/undo/fingerprint.h"
 #include "cmd/ctl/undo/object_plan.h"
 #include "cmd/ctl/undo/sorter.h"
 #include "cmd/history/suggest.h"
 #include "cmd/history/undo_arguments.h"
-#include "cmd/kubernetes/related.h"
-#include "cmd/text/point_in_time.h"
-#include "db/archived/point.h"
+#include "extras/kubernetes/related.h"
+#include "base/cli/point_in_time.h"
+#include "library/archived/point.h"
 #include "engine/stamp.h"
 
 namespace strata::ctl::undo {

@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "base/text.h"
-#include "readable/object.h"
+#include "extras/readable/object.h"
 
 namespace strata::ctl::undo {
 namespace {

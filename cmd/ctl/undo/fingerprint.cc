@@ -4,8 +4,8 @@
 
 #include "base/text.h"
 #include "base/wire.h"
-#include "db/undo/key_rules.h"
-#include "proto/rpc.pb.h"
+#include "library/db/undo/key_rules.h"
+#include "node/proto/rpc.pb.h"
 
 namespace strata::ctl::undo {
 namespace {

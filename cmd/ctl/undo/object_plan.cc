@@ -5,7 +5,7 @@
 
 #include "base/host/threads.h"
 #include "base/text.h"
-#include "cmd/kubernetes/rebase.h"
+#include "extras/kubernetes/rebase.h"
 
 namespace strata::ctl::undo {
 namespace {

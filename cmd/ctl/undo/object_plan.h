@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "cmd/ctl/undo/cluster.h"
 #include "cmd/ctl/undo/plan.h"
-#include "cmd/kubernetes/object_planner.h"
+#include "extras/kubernetes/object_planner.h"
 
 namespace strata::ctl::undo {
 

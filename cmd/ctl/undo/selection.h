@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "cmd/kubernetes/keys.h"
-#include "db/undo/key_planner.h"
+#include "extras/kubernetes/keys.h"
+#include "library/db/undo/key_planner.h"
 #include "engine/key_bounds.h"
 
 namespace strata::ctl::undo {

@@ -17,9 +17,9 @@
 #include "cmd/history/show.h"
 #include "cmd/history/undo_arguments.h"
 #include "cmd/history/undo_printer.h"
-#include "cmd/kubernetes/manifest_printer.h"
+#include "extras/kubernetes/manifest_printer.h"
 #include "cmd/utl/common/progress.h"
-#include "db/undo/purge_check.h"
+#include "library/db/undo/purge_check.h"
 
 namespace strata::ctl::undo {
 namespace {

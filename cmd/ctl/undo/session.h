@@ -3,7 +3,7 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/undo/cluster_planner.h"
 #include "cmd/history/value_printer.h"
-#include "cmd/line/outcome.h"
+#include "base/cli/outcome.h"
 
 namespace strata::ctl::undo {
 

@@ -10,7 +10,7 @@
 #include "base/env.h"
 #include "base/status.h"
 #include "cmd/ctl/undo/change_file.h"
-#include "cmd/kubernetes/write_order.h"
+#include "extras/kubernetes/write_order.h"
 
 namespace strata::ctl::undo {
 

@@ -13,8 +13,8 @@
 #include "cmd/history/object_flags.h"
 #include "cmd/history/undo_arguments.h"
 #include "cmd/history/undo_printer.h"
-#include "cmd/line/archive_flags.h"
-#include "cmd/line/temp_dir.h"
+#include "cmd/common/archive_flags.h"
+#include "base/cli/temp_dir.h"
 
 namespace strata::ctl {
 namespace {

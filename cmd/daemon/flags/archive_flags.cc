@@ -1,4 +1,4 @@
-#include "cmd/line/archive_flags.h"
+#include "cmd/common/archive_flags.h"
 
 #include "cmd/daemon/flags/flag_groups.h"
 

@@ -8,7 +8,7 @@
 #include "base/strings.h"
 #include "base/text.h"
 #include "cmd/daemon/flags/values.h"
-#include "server/auth/password.h"
+#include "node/auth/password.h"
 
 namespace strata::daemon {
 namespace {

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "cmd/line/flags.h"
-#include "server/options.h"
+#include "base/cli/flags.h"
+#include "node/common/options.h"
 
 namespace strata::daemon {
 

@@ -5,7 +5,7 @@
 #include "base/byte_size.h"
 #include "cmd/daemon/flags/flag_groups.h"
 #include "cmd/daemon/flags/values.h"
-#include "cmd/line/numbers.h"
+#include "base/cli/numbers.h"
 
 namespace strata::daemon {
 namespace {

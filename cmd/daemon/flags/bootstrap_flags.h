@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "cmd/line/flags.h"
-#include "member/options.h"
+#include "base/cli/flags.h"
+#include "server/options.h"
 
 namespace strata::daemon {
 

@@ -4,7 +4,7 @@
 #include "cmd/daemon/flags/bootstrap_flags.h"
 #include "cmd/daemon/flags/flag_groups.h"
 #include "cmd/daemon/flags/values.h"
-#include "cmd/line/numbers.h"
+#include "base/cli/numbers.h"
 
 namespace strata::daemon {
 namespace {

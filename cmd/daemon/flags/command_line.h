@@ -8,7 +8,7 @@
 #include "cmd/daemon/flags/logger.h"
 #include "cmd/daemon/flags/tls_flags.h"
 #include "cmd/daemon/flags/values.h"
-#include "member/options.h"
+#include "server/options.h"
 
 namespace strata::daemon {
 

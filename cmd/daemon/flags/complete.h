@@ -4,7 +4,7 @@
 
 #include "base/status.h"
 #include "cmd/daemon/flags/command_line.h"
-#include "cmd/line/flags.h"
+#include "base/cli/flags.h"
 
 namespace strata::daemon {
 

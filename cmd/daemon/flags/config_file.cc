@@ -10,8 +10,8 @@
 
 #include "base/text.h"
 #include "cmd/daemon/flags/protected_flags.h"
-#include "cmd/text/strings.h"
-#include "cmd/text/yaml.h"
+#include "base/cli/strings.h"
+#include "cmd/common/yaml.h"
 
 namespace strata::daemon {
 namespace {

@@ -3,7 +3,7 @@
 #include <string_view>
 #include <utility>
 
-#include "cmd/line/numbers.h"
+#include "base/cli/numbers.h"
 
 namespace strata::daemon {
 namespace {

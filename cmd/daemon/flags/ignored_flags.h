@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "cmd/line/flags.h"
+#include "base/cli/flags.h"
 
 namespace strata::daemon {
 

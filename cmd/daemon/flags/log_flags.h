@@ -3,7 +3,7 @@
 #include <string>
 
 #include "cmd/daemon/flags/logger.h"
-#include "cmd/line/flags.h"
+#include "base/cli/flags.h"
 
 namespace strata::daemon {
 

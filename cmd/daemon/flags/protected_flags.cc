@@ -5,9 +5,9 @@
 
 #include "base/strings.h"
 #include "base/text.h"
-#include "cmd/line/numbers.h"
-#include "cmd/text/strings.h"
-#include "server/auth/password.h"
+#include "base/cli/numbers.h"
+#include "base/cli/strings.h"
+#include "node/auth/password.h"
 
 namespace strata::daemon {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "base/status.h"
 #include "cmd/daemon/flags/sources.h"
-#include "cmd/line/flags.h"
+#include "base/cli/flags.h"
 
 // etcd ignores a setting that is misspelled, or that another source
 // overrides. stratad does so too, but not if the setting is protected: if it

@@ -6,7 +6,7 @@
 #include "base/numbers.h"
 #include "base/strings.h"
 #include "cmd/daemon/flags/flag_groups.h"
-#include "cmd/text/point_in_time.h"
+#include "base/cli/point_in_time.h"
 
 namespace strata::daemon {
 namespace {

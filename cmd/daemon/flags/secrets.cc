@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <string_view>
 
-#include "cmd/line/password.h"
+#include "base/cli/password.h"
 
 namespace strata::daemon {
 namespace {

@@ -6,7 +6,7 @@
 #include "cmd/daemon/flags/flag_groups.h"
 #include "cmd/daemon/flags/tls_flags.h"
 #include "cmd/daemon/flags/values.h"
-#include "cmd/text/strings.h"
+#include "base/cli/strings.h"
 
 namespace strata::daemon {
 namespace {

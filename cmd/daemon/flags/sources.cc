@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "base/text.h"
-#include "cmd/line/numbers.h"
-#include "cmd/line/password.h"
-#include "cmd/text/strings.h"
+#include "base/cli/numbers.h"
+#include "base/cli/password.h"
+#include "base/cli/strings.h"
 
 namespace strata::daemon {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "cmd/line/flags.h"
+#include "base/cli/flags.h"
 
 // Sets stratad's flags from its arguments, ETCD_ variables and configuration
 // file, with etcd's error messages and exit codes. Settings with no effect, or

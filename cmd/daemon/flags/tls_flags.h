@@ -5,8 +5,8 @@
 
 #include "base/status.h"
 #include "cmd/daemon/flags/values.h"
-#include "cmd/line/flags.h"
-#include "member/tls.h"
+#include "base/cli/flags.h"
+#include "server/tls.h"
 
 // etcd's flags of TLS: one set for clients (--cert-file and so on), one for
 // members (--peer-cert-file), and some that hold for both.

@@ -8,11 +8,11 @@
 
 #include "base/status.h"
 #include "base/strings.h"
-#include "cmd/line/flags.h"
-#include "cmd/line/numbers.h"
-#include "cmd/text/strings.h"
-#include "member/urls.h"
-#include "server/state/auto_compactor.h"
+#include "base/cli/flags.h"
+#include "base/cli/numbers.h"
+#include "base/cli/strings.h"
+#include "server/urls.h"
+#include "node/state/auto_compactor.h"
 
 // Parsers for the values of etcd's flags, with Go's syntax and etcd's error
 // text.

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "archive/format/names.h"
-#include "archive/format/survey.h"
+#include "extras/archive/format/names.h"
+#include "extras/archive/format/survey.h"
 #include "cmd/utl/archive/archive_session.h"
 #include "cmd/utl/archive/commands.h"
 #include "cmd/utl/common/output.h"

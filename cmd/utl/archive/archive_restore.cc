@@ -5,20 +5,20 @@
 #include <string>
 #include <vector>
 
-#include "archive/restore/plan.h"
-#include "archive/restore/restore.h"
+#include "extras/archive/restore/plan.h"
+#include "extras/archive/restore/restore.h"
 #include "base/bytes.h"
 #include "base/env.h"
 #include "base/numbers.h"
 #include "base/posix/owner.h"
 #include "base/strings.h"
 #include "base/text.h"
-#include "cmd/text/point_in_time.h"
+#include "base/cli/point_in_time.h"
 #include "cmd/utl/archive/archive_session.h"
 #include "cmd/utl/archive/commands.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/snapshot/snapshot_restore.h"
-#include "server/directory/identity.h"
+#include "node/directory/identity.h"
 
 namespace strata::utl {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "base/random.h"
 #include "cmd/ctl/live/interrupts.h"
-#include "cmd/line/archive_flags.h"
+#include "cmd/common/archive_flags.h"
 
 namespace strata::utl {
 

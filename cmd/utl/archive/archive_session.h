@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "archive/format/catalog.h"
-#include "archive/restore/open.h"
-#include "archive/restore/replay_options.h"
-#include "cmd/line/outcome.h"
+#include "extras/archive/format/catalog.h"
+#include "extras/archive/restore/open.h"
+#include "extras/archive/restore/replay_options.h"
+#include "base/cli/outcome.h"
 #include "cmd/utl/common/command.h"
 #include "cmd/utl/common/progress.h"
 #include "strata/archive_options.h"

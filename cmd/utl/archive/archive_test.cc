@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "archive/format/expire.h"
-#include "archive/restore/open.h"
-#include "archive/restore/testing/source.h"
+#include "extras/archive/format/expire.h"
+#include "extras/archive/restore/open.h"
+#include "extras/archive/restore/testing/source.h"
 #include "base/testing/fake_env.h"
 #include "cmd/utl/testing/utl_testing.h"
 
@@ -26,7 +26,7 @@ using ::testing::HasSubstr;
 using Words = std::vector<std::string>;
 
 // An empty archive: a directory, or a new prefix on the server that
-// tests/s3/archive_test.py describes in variables.
+// tests/backup/s3/archive_test.py describes in variables.
 ArchiveOptions NewDestination(Env* env) {
   const char* const endpoint = std::getenv("S3_ENDPOINT");
   if (endpoint == nullptr) {

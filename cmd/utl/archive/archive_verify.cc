@@ -3,8 +3,8 @@
 #include <utility>
 #include <vector>
 
-#include "archive/restore/plan.h"
-#include "archive/restore/verify.h"
+#include "extras/archive/restore/plan.h"
+#include "extras/archive/restore/verify.h"
 #include "cmd/utl/archive/archive_session.h"
 #include "cmd/utl/archive/commands.h"
 #include "cmd/utl/common/output.h"

@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "cmd/line/command.h"
+#include "base/cli/command.h"
 #include "cmd/utl/common/context.h"
 
 namespace strata::utl {

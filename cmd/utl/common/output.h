@@ -8,7 +8,7 @@
 
 #include "cmd/ctl/output/table.h"
 #include "cmd/ctl/output/text.h"
-#include "cmd/line/outcome.h"
+#include "base/cli/outcome.h"
 #include "cmd/utl/common/context.h"
 
 namespace strata::utl {

@@ -1,7 +1,7 @@
 #include "cmd/utl/common/target.h"
 
 #include "engine/backends/backend_dir.h"
-#include "server/layout.h"
+#include "node/common/layout.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::utl {

@@ -9,7 +9,7 @@
 #include "cmd/utl/inspect/commands.h"
 #include "cmd/utl/readers/db_reader.h"
 #include "engine/backend.h"
-#include "proto/auth.pb.h"
+#include "node/proto/auth.pb.h"
 
 namespace strata::utl {
 namespace {

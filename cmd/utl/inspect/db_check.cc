@@ -2,7 +2,7 @@
 #include "cmd/utl/common/progress.h"
 #include "cmd/utl/common/target.h"
 #include "cmd/utl/inspect/commands.h"
-#include "server/repair/row_checker.h"
+#include "node/repair/row_checker.h"
 
 namespace strata::utl {
 namespace {

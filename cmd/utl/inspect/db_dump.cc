@@ -6,7 +6,7 @@
 #include "cmd/utl/readers/db_reader.h"
 #include "cmd/utl/readers/describe.h"
 #include "cmd/utl/readers/live_store.h"
-#include "engine/keyspace/keyspace.h"
+#include "engine/read/keyspace.h"
 #include "engine/store/pinned_reader.h"
 
 namespace strata::utl {

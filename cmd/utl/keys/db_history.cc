@@ -5,8 +5,8 @@
 
 #include "base/text.h"
 #include "cmd/utl/keys/commands.h"
-#include "db/embed/open.h"
-#include "db/embed/read_only_db.h"
+#include "library/embedded/open.h"
+#include "library/embedded/read_only_db.h"
 
 namespace strata::utl {
 namespace {

@@ -10,7 +10,7 @@
 #include "cmd/utl/keys/commands.h"
 #include "cmd/utl/keys/db_history.h"
 #include "cmd/utl/keys/db_write.h"
-#include "server/layout.h"
+#include "node/common/layout.h"
 
 namespace strata::utl {
 namespace {

@@ -16,7 +16,7 @@
 #include "cmd/utl/keys/commands.h"
 #include "cmd/utl/readers/live_store.h"
 #include "engine/backends/backend_dir.h"
-#include "server/layout.h"
+#include "node/common/layout.h"
 #include "strata/db.h"
 
 namespace strata::utl {

@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/logger.h"
 #include "cmd/utl/kine/commands.h"
-#include "cmd/utl/kine/kine_table.h"
+#include "extras/imports/kine/kine_table.h"
 #include "cmd/utl/replication/transfer.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/key_value.h"

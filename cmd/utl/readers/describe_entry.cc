@@ -5,10 +5,10 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "cmd/utl/readers/describe.h"
-#include "server/lineage/history.h"
-#include "server/message_text.h"
-#include "server/state/command.h"
-#include "server/tenants/stored_limits.h"
+#include "node/cluster/lineage/history.h"
+#include "node/common/message_text.h"
+#include "node/state/command.h"
+#include "node/limits/tenants/stored_limits.h"
 
 namespace strata::utl {
 namespace {

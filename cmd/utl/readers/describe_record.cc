@@ -7,7 +7,7 @@
 #include "engine/btree/zstd/group.h"
 #include "engine/index/time_block.h"
 #include "engine/meta.h"
-#include "server/lineage/history.h"
+#include "node/cluster/lineage/history.h"
 
 namespace strata::utl {
 namespace {

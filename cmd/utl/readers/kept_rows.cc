@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/text.h"
-#include "engine/keep/blocks.h"
-#include "engine/keep/state/kept_state.h"
+#include "engine/history/blocks.h"
+#include "engine/history/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
 

@@ -10,7 +10,7 @@ namespace strata::engine {
 class Store;
 }  // namespace strata::engine
 
-// Reads the bucket of kept history; see engine/keep/format.md.
+// Reads the bucket of kept history; see engine/history/format.md.
 namespace strata::utl {
 
 std::string DescribeKeptKey(std::string_view key);

@@ -9,7 +9,7 @@
 #include "cmd/utl/common/context.h"
 #include "cmd/utl/common/target.h"
 #include "cmd/utl/readers/db_reader.h"
-#include "server/directory/read_only_store.h"
+#include "node/directory/read_only_store.h"
 #include "strata/level.h"
 
 namespace strata::utl {

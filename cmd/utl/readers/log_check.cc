@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "cmd/utl/readers/log_walk.h"
-#include "server/state/command.h"
+#include "node/state/command.h"
 #include "wal/kinds.h"
 #include "wal/program/records.h"
 #include "wal/recovery.h"

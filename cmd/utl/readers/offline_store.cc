@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "base/mutex.h"
 #include "engine/backends/btree_backend.h"
-#include "engine/forwarding_backend.h"
+#include "engine/backends/forwarding_backend.h"
 #include "engine/meta.h"
 
 namespace strata::utl {

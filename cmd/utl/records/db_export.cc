@@ -6,13 +6,13 @@
 #include <string>
 
 #include "cmd/history/suggest.h"
-#include "cmd/text/point_in_time.h"
+#include "base/cli/point_in_time.h"
 #include "cmd/utl/common/progress.h"
 #include "cmd/utl/keys/db_history.h"
 #include "cmd/utl/records/commands.h"
 #include "cmd/utl/records/history_export.h"
-#include "cmd/utl/records/lease_deadlines.h"
-#include "cmd/utl/records/record_lines.h"
+#include "extras/imports/lease_deadlines.h"
+#include "extras/imports/record_lines.h"
 
 namespace strata::utl {
 namespace {

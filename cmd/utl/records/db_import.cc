@@ -14,14 +14,14 @@
 
 #include "base/text.h"
 #include "cmd/ctl/live/interrupts.h"
-#include "cmd/text/point_in_time.h"
-#include "cmd/text/strings.h"
+#include "base/cli/point_in_time.h"
+#include "base/cli/strings.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/progress.h"
 #include "cmd/utl/keys/db_write.h"
 #include "cmd/utl/records/commands.h"
 #include "cmd/utl/records/history_import.h"
-#include "cmd/utl/records/record_lines.h"
+#include "extras/imports/record_lines.h"
 
 namespace strata::utl {
 namespace {

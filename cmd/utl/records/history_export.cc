@@ -5,13 +5,13 @@
 #include <utility>
 #include <vector>
 
-#include "cmd/text/point_in_time.h"
-#include "cmd/text/strings.h"
+#include "base/cli/point_in_time.h"
+#include "base/cli/strings.h"
 #include "cmd/utl/common/progress.h"
-#include "cmd/utl/records/lease_deadlines.h"
-#include "cmd/utl/records/record_lines.h"
-#include "cmd/utl/records/rule_list.h"
-#include "db/gaps.h"
+#include "extras/imports/lease_deadlines.h"
+#include "extras/imports/record_lines.h"
+#include "extras/imports/rule_list.h"
+#include "library/db/gaps.h"
 #include "engine/stamp.h"
 
 namespace strata::utl {

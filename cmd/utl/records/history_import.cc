@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/text.h"
-#include "cmd/text/point_in_time.h"
-#include "cmd/text/strings.h"
+#include "base/cli/point_in_time.h"
+#include "base/cli/strings.h"
 #include "cmd/utl/common/output.h"
 #include "engine/stamp.h"
 

@@ -5,10 +5,10 @@
 #include <string>
 
 #include "cmd/utl/common/context.h"
-#include "cmd/utl/records/history_builder.h"
-#include "cmd/utl/records/history_lines.h"
-#include "cmd/utl/records/revision_joiner.h"
-#include "server/directory/restore.h"
+#include "extras/imports/history_builder.h"
+#include "extras/imports/history_lines.h"
+#include "extras/imports/revision_joiner.h"
+#include "node/directory/restore.h"
 
 namespace strata::utl {
 

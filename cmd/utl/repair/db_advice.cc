@@ -12,9 +12,9 @@
 #include "cmd/utl/snapshot/snapshot_status.h"
 #include "engine/backends/backend_dir.h"
 #include "engine/meta.h"
-#include "server/directory/data_dir.h"
-#include "server/repair/row_checker.h"
-#include "server/state/cluster.h"
+#include "node/directory/data_dir.h"
+#include "node/repair/row_checker.h"
+#include "node/state/cluster.h"
 #include "wal/unsynced_log.h"
 
 namespace strata::utl {

@@ -6,9 +6,9 @@
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/progress.h"
 #include "cmd/utl/repair/commands.h"
-#include "server/layout.h"
-#include "server/repair/repair.h"
-#include "server/repair/report_file.h"
+#include "node/common/layout.h"
+#include "node/repair/repair.h"
+#include "node/repair/report_file.h"
 
 namespace strata::utl {
 namespace {

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/directory/data_dir.h"
+#include "node/directory/data_dir.h"
 #include "wal/log_files.h"
 #include "wal/synced_file.h"
 

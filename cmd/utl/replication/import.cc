@@ -4,14 +4,14 @@
 #include <string_view>
 #include <utility>
 
-#include "archive/format/records.h"
-#include "archive/writer/source.h"
+#include "extras/archive/format/records.h"
+#include "extras/archive/writer/source.h"
 #include "cmd/utl/common/target.h"
 #include "cmd/utl/readers/live_store.h"
 #include "cmd/utl/replication/commands.h"
 #include "cmd/utl/replication/transfer.h"
 #include "cmd/utl/snapshot/snapshot_restore.h"
-#include "server/layout.h"
+#include "node/common/layout.h"
 
 namespace strata::utl {
 namespace {

@@ -7,7 +7,7 @@
 #include "base/logger.h"
 #include "base/random.h"
 #include "cmd/ctl/live/interrupts.h"
-#include "cmd/line/postgres_log.h"
+#include "cmd/common/postgres_log.h"
 #include "cmd/utl/common/target.h"
 #include "engine/backends/btree_backend.h"
 #include "plugins/postgres/conninfo.h"

@@ -9,14 +9,14 @@
 #include <string_view>
 
 #include "base/status.h"
-#include "cmd/line/outcome.h"
+#include "base/cli/outcome.h"
 #include "cmd/utl/common/command.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/progress.h"
 #include "plugins/postgres/system.h"
-#include "server/directory/restore.h"
-#include "server/directory/scratch_dir.h"
-#include "server/replication/seed/seed.h"
+#include "node/directory/restore.h"
+#include "node/directory/scratch_dir.h"
+#include "node/replication/seed/seed.h"
 #include "strata/postgres.h"
 #include "strata/replication.h"
 

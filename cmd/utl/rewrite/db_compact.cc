@@ -1,10 +1,10 @@
-#include "cmd/line/numbers.h"
-#include "cmd/text/point_in_time.h"
+#include "base/cli/numbers.h"
+#include "base/cli/point_in_time.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/target.h"
 #include "cmd/utl/readers/offline_store.h"
 #include "cmd/utl/rewrite/commands.h"
-#include "engine/keyspace/stamps.h"
+#include "engine/read/stamps.h"
 #include "engine/stamp.h"
 #include "engine/store/pinned_reader.h"
 

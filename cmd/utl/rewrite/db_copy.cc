@@ -13,7 +13,7 @@
 #include "engine/backends/btree_backend.h"
 #include "engine/btree/image.h"
 #include "engine/btree/zstd/catalog.h"
-#include "server/layout.h"
+#include "node/common/layout.h"
 
 namespace strata::utl {
 namespace {

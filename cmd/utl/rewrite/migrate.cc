@@ -7,13 +7,13 @@
 #include <variant>
 
 #include "base/bytes.h"
-#include "cmd/line/numbers.h"
+#include "base/cli/numbers.h"
 #include "cmd/utl/common/target.h"
 #include "cmd/utl/readers/log_check.h"
 #include "cmd/utl/rewrite/commands.h"
 #include "engine/backends/backend_dir.h"
 #include "engine/meta.h"
-#include "server/state/command.h"
+#include "node/state/command.h"
 
 namespace strata::utl {
 namespace {

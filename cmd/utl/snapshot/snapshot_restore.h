@@ -2,8 +2,8 @@
 
 #include <cstdint>
 
-#include "cmd/line/flags.h"
-#include "server/directory/restore.h"
+#include "base/cli/flags.h"
+#include "node/directory/restore.h"
 
 // The flags of `snapshot restore`, which stratautl and stratactl both have.
 namespace strata::utl {

@@ -9,8 +9,8 @@
 #include "engine/backends/btree_backend.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
-#include "proto/auth.pb.h"
-#include "proto/raft_internal.pb.h"
+#include "node/proto/auth.pb.h"
+#include "node/proto/raft_internal.pb.h"
 #include "wal/wal.h"
 
 namespace strata::utl {

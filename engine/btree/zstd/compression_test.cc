@@ -19,7 +19,7 @@
 #include "engine/btree/testing/file_testing.h"
 #include "engine/btree/zstd/catalog.h"
 #include "engine/convertible.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 
 namespace strata::engine::btree {
 namespace {

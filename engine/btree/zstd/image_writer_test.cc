@@ -15,7 +15,7 @@
 #include "base/testing/fake_env.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/btree/testing/file_testing.h"
-#include "tests/plants/planted.h"
+#include "tests/correctness/plants/planted.h"
 
 namespace strata::engine::btree::image_writing {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/members/entry_form.h"
+#include "node/cluster/members/entry_form.h"
 
 namespace strata::rpc::peer {
 namespace {

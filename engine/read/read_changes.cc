@@ -1,0 +1,158 @@
+#include "engine/read/read_changes.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "engine/arena.h"
+#include "engine/errors.h"
+#include "engine/index/read_probe.h"
+#include "engine/key_value.h"
+#include "engine/read/selection.h"
+#include "engine/read/stamps.h"
+
+// Changes that are not in the backend yet are in the memtables, which are
+// already in revision order.
+namespace strata::engine {
+namespace {
+
+// How much a reader of changes has got.
+struct ChangeSize {
+  uint64_t changes = 0;
+  uint64_t bytes = 0;
+
+  void Add(std::string_view value) {
+    ProbeRead();
+    ++changes;
+    bytes += value.size();
+  }
+  bool Reaches(const ChangeRequest& request) const {
+    return changes >= request.max_changes || bytes >= request.max_bytes;
+  }
+};
+
+// A ChangeList's pin, where values of the backend had to be copied.
+struct CopiedChanges {
+  std::shared_ptr<const void> state;
+  Arena values;
+};
+
+// Memory that stays as long as the list does.
+Arena* AddArena(ChangeList* list) {
+  auto copied = std::make_shared<CopiedChanges>();
+  copied->state = std::exchange(list->pin, copied);
+  return &copied->values;
+}
+
+// Reads the backend's changes before `end`; most revisions may be compacted.
+Status ReadStored(const ChangeRequest& request, const View& view, Revision end,
+                  ChangeSize* size, ChangeList* list) {
+  auto iterator = view.NewIterator(Table::kKey);
+  Arena* const copies = iterator->stays() ? nullptr : AddArena(list);
+  const Revision from = std::max(request.from, Revision(0));
+  Revision last;
+  for (iterator->Seek(RevisionKey({from, 0}, /*tombstone=*/false).view());
+       iterator->Valid(); iterator->Next()) {
+    Change change;
+    if (!ParseRevisionKey(iterator->key(), &change.id, &change.tombstone)) {
+      return DataLossError("the key table has a key that is not a revision: " +
+                           Printable(iterator->key()));
+    }
+    const Revision main = change.id.main;
+    if (main >= end) break;
+    if (main != last && size->Reaches(request)) {
+      list->next = main;
+      return Status::Ok();
+    }
+    last = main;
+    change.kv = iterator->value();
+    if (copies != nullptr) change.kv = copies->Copy(change.kv);
+    RETURN_IF_ERROR(DecodeKeyValue(change.kv).status());
+    size->Add(change.kv);
+    list->changes.push_back(change);
+  }
+  list->next = std::max(end, request.from);
+  return iterator->status();
+}
+
+}  // namespace
+
+StatusOr<ChangeList> ReadChanges(const Keyspace& keyspace,
+                                 const ChangeRequest& request) {
+  std::shared_ptr<const ReadState> state;
+  Revision end;
+  {
+    const ReaderLock lock(&keyspace.lock);
+    if (!request.held && request.from < keyspace.compacted) {
+      return errors::Compacted();
+    }
+    state = keyspace.state.Share();
+    end = std::min(request.end, keyspace.revision() + 1);
+  }
+  ChangeList list;
+  ChangeSize size;
+  list.next = request.from;
+  list.pin = state;
+  const Revision in_memory = state->first_in_memtables();
+  if (list.next < in_memory) {
+    RETURN_IF_ERROR(ReadStored(request, *state->view, std::min(end, in_memory),
+                               &size, &list));
+  }
+  while (list.next >= in_memory && list.next < end && !size.Reaches(request)) {
+    state->MemtableOf(list.next)->ForEachAt(
+        list.next, [&](const Memtable::Entry& entry) {
+          list.changes.push_back({entry.id, entry.tombstone, entry.value});
+          size.Add(entry.value);
+        });
+    ++list.next;
+  }
+  if (!request.unstamped) RETURN_IF_ERROR(AddStamps(*state, &list));
+  return list;
+}
+
+StatusOr<std::optional<std::string>> ReadBefore(const Keyspace& keyspace,
+                                                std::string_view key,
+                                                Revision revision, bool held) {
+  std::shared_ptr<const ReadState> state;
+  std::optional<KeyState> found;
+  {
+    const ReaderLock lock(&keyspace.lock);
+    if (!held && revision - 1 < keyspace.compacted) return errors::Compacted();
+    ASSIGN_OR_RETURN(found, keyspace.index.Get(key, revision - 1));
+    if (!found.has_value()) return std::optional<std::string>();
+    state = keyspace.state.Share();
+  }
+  state = ForOneRange(std::move(state));
+  ASSIGN_OR_RETURN(const std::string_view value, state->Value(*found));
+  return std::optional<std::string>(value);
+}
+
+StatusOr<std::vector<KeyChange>> ReadKeyChanges(const Keyspace& keyspace,
+                                                std::string_view key,
+                                                Revision at, size_t max) {
+  std::vector<KeyChange> changes;
+  const ReaderLock lock(&keyspace.lock);
+  // The index may be ahead of what readers see.
+  at = std::min(at, keyspace.revision());
+  // It may still have what a compaction has made unreadable.
+  ASSIGN_OR_RETURN(const auto kept,
+                   keyspace.index.Get(key, keyspace.compacted));
+  const Revision oldest = kept ? kept->id.main : keyspace.compacted;
+  RecordBuffer buffer;
+  KeyRecord record;
+  while (changes.size() < max) {
+    ASSIGN_OR_RETURN(const bool found,
+                     keyspace.index.Find(key, EndOf(at), &buffer, &record));
+    if (!found) break;
+    for (uint64_t i = record.older + 1; i-- > 0 && changes.size() < max;) {
+      ASSIGN_OR_RETURN(const KeyState state, record.Change(i));
+      if (state.id.main < oldest) return changes;
+      if (state.id.main > at) continue;  // not the last of its revision
+      changes.push_back({state.id.main, state.create_revision, state.version});
+      at = state.id.main - 1;
+    }
+  }
+  return changes;
+}
+
+}  // namespace strata::engine

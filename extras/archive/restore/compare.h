@@ -1,0 +1,14 @@
+#pragma once
+
+#include <string>
+
+#include "extras/archive/restore/replayer.h"
+#include "base/status.h"
+
+namespace strata::archive {
+
+// Says how two stores at the same entry differ in their revisions, keys and
+// history, leases, users or roles. Empty if they do not.
+StatusOr<std::string> DifferenceOf(const Replayer& a, const Replayer& b);
+
+}  // namespace strata::archive

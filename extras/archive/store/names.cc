@@ -1,0 +1,42 @@
+#include "extras/archive/store/names.h"
+
+#include <string>
+
+#include "extras/archive/store/object_store.h"
+#include "base/text.h"
+
+namespace strata::archive {
+
+bool IsObjectName(std::string_view name) {
+  constexpr size_t kMaxNameBytes = 255;
+  char previous = '/';
+  for (const char c : name) {
+    const bool anywhere = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
+                          (c >= '0' && c <= '9') || c == '-' || c == '_';
+    if (!anywhere && (previous == '/' || (c != '.' && c != '/'))) return false;
+    previous = c;
+  }
+  return previous != '/' && name.size() <= kMaxNameBytes;
+}
+
+Status CheckObject(std::string_view name, uint64_t bytes) {
+  if (!IsObjectName(name)) {
+    return InvalidArgumentError("invalid object name " + QuotedShort(name));
+  }
+  if (bytes > kMaxObjectBytes) {
+    return InvalidArgumentError(
+        "object " + std::string(name) + " has " + std::to_string(bytes) +
+        " bytes; the limit is " + std::to_string(kMaxObjectBytes));
+  }
+  return Status::Ok();
+}
+
+Status CheckFolder(std::string_view folder) {
+  if (folder.empty() || (folder.ends_with('/') &&
+                         IsObjectName(folder.substr(0, folder.size() - 1)))) {
+    return Status::Ok();
+  }
+  return InvalidArgumentError("invalid folder name " + QuotedShort(folder));
+}
+
+}  // namespace strata::archive

@@ -1,0 +1,18 @@
+#pragma once
+
+#include <memory>
+
+#include "extras/archive/writer/backlog.h"
+#include "extras/archive/writer/source.h"
+#include "node/node.h"
+#include "node/common/options.h"
+
+namespace strata::archive {
+
+// `node` was opened with `options`, and with `backlog` as its observer. Both
+// must outlive the source's use.
+std::unique_ptr<Source> NewNodeSource(server::Node* node,
+                                      const server::NodeOptions& options,
+                                      const Backlog* backlog);
+
+}  // namespace strata::archive

@@ -1,0 +1,248 @@
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/host/reply.h"
+#include "base/loop/combining_loop.h"
+#include "base/mutex.h"
+#include "library/embedded/auto_compaction.h"
+#include "library/embedded/callbacks.h"
+#include "library/embedded/own_result.h"
+#include "library/embedded/pending_calls.h"
+#include "library/embedded/reused_request.h"
+#include "library/embedded/store_db.h"
+#include "library/embedded/store_quota.h"
+#include "library/embedded/watch_reader.h"
+#include "library/embedded/write_gate.h"
+#include "node/proto/raft_internal.pb.h"
+#include "node/common/errors.h"
+#include "node/node.h"
+#include "strata/db.h"
+
+namespace strata::archive {
+class Service;  // extras/archive/writer/service.h
+}
+
+namespace strata::embed {
+
+// kQuickly leaves compaction and uploads to a process that waits for the store.
+enum class Closing { kThoroughly, kQuickly };
+
+// Db's calls on a node that a subclass or a server owns: a single node, a raft
+// member, or a node on a replication plug-in. It must outlive the node's
+// flushes. node_db.cc attaches and detaches it; StoreDb, writes.cc and
+// leases.cc have most calls.
+class NodeDb : public StoreDb<NodeDb> {
+ public:
+  // All are used until Detach and Release have returned.
+  struct Deps {
+    server::Node* node = nullptr;
+    CombiningLoop* loop = nullptr;
+    Loop* flusher = nullptr;
+    Loop* watch_feeder = nullptr;
+    Env* env = nullptr;
+    std::string member_dir = {};
+    // Other instances write too, so the node may be behind, and its replies may
+    // take as long as the network does.
+    bool replicated = false;
+    archive::Service* archive = nullptr;  // null: none
+  };
+
+  explicit NodeDb(DbOptions options) : options_(std::move(options)) {}
+
+  // Call once, before any call of Db.
+  void Attach(const Deps& deps);
+  // For NodeDeps::after_flush. Any thread.
+  void OnFlush(const Status& status) { gate_.OnFlushDone(status); }
+  // Writes, and calls that wait for other instances, return `error` from now
+  // on. Any thread.
+  void Fail(const Status& error);
+  // Returns whether a call is in progress. May outlive the Db.
+  std::function<bool()> CallProbe() const {
+    return [calls = shared_calls()] { return calls->has_calls(); };
+  }
+
+  using Db::Put;
+  StatusOr<PutResult> Put(const PutRequest& request) override;
+  StatusOr<ReadView> NewLocalView() const override;
+  StatusOr<DeleteRangeResult> DeleteRange(
+      const DeleteRangeRequest& request) override;
+  StatusOr<WriteResult> Write(const WriteBatch& batch,
+                              const WriteOptions& options) override;
+  StatusOr<TxnResult> Txn(const TxnRequest& request) override;
+  StatusOr<LeaseId> GrantLease(int64_t ttl_seconds, LeaseId id) override;
+  StatusOr<int64_t> KeepLeaseAlive(LeaseId id) override;
+  Status RevokeLease(LeaseId id) override;
+  StatusOr<LeaseStatus> GetLease(LeaseId id) const override;
+  StatusOr<std::vector<LeaseId>> ListLeases() const override;
+  StatusOr<std::unique_ptr<WatchReader>> Watch(
+      const WatchRequest& request) override;
+  StatusOr<DbStats> GetStats() const override;
+  Status Compact(Revision revision) override;
+  Status Snapshot(const std::string& path) override;
+  StatusOr<ShrinkProgress> Shrink(
+      std::function<bool(const ShrinkProgress&)> progress) override;
+  StatusOr<EraseResult> EraseCompacted(const EraseWatch& progress) override;
+  Status Keep(const KeepRule& rule) override;
+  Status RemoveKeepRule(std::string_view prefix) override;
+  StatusOr<EraseResult> Purge(const PurgeRequest& request,
+                              const EraseWatch& progress) override;
+  // Purge without the erasure.
+  StatusOr<EraseResult> Forget(const PurgeRequest& request);
+  Revision revision() const override;
+  StatusOr<ArchiveStatus> GetArchiveStatus() const override;
+  Status WaitArchived(Revision revision, Duration timeout) override;
+
+  struct GroupedWrite {
+    etcdserverpb::InternalRaftRequest* request = nullptr;  // validated
+    bool sync = true;
+    bool etcd_quota = false;  // its process has set a quota of 0
+    Status status = {};       // the outcome
+  };
+  // Makes independent writes with one sync. Their results go to the node's
+  // ApplyHook. REQUIRES: not replicated, and not called from a callback
+  void WriteGroup(std::span<GroupedWrite> writes);
+
+ protected:
+  // Refuses new calls and waits for the others. Call once, before the node is
+  // stopped.
+  void Detach(Closing closing = Closing::kThoroughly);
+  // Call once, after Detach and before the node is destroyed.
+  void Release();
+
+  const DbOptions& options() const { return options_; }
+
+  // The rest REQUIRES a Call.
+  server::Node* node() const { return node_; }
+  // Returns the reply to `start`, a call of the node; see PendingCalls::Await.
+  template <typename Result, typename Start>
+  Result Await(const char* name, const Start& start,
+               Duration timeout = Duration::max()) const {
+    if (loop_->InLoop()) return WouldDeadlock(name);
+    if (options_.replication == nullptr) {
+      return pending_.Await<Result>(start, timeout);
+    }
+    // That loop waits for neither the log nor a sync, so the caller runs it,
+    // which saves a thread switch.
+    return pending_.Await<Result>(
+        [&](const auto& reply) { loop_->RunAfter([&] { start(reply); }); },
+        timeout);
+  }
+  // Waits until the store has every write that was acknowledged anywhere.
+  Status CatchUp(Duration timeout = Duration::max()) const;
+  // Catches up, if reads need that. Only for a result that does not depend on
+  // whether any key exists now.
+  Status BeforeKeylessRead() const {
+    if (!replicated_) return Status::Ok();
+    return options_.local_reads ? CheckLocalCopy() : CatchUp();
+  }
+  // The same for a read of `range` at `revision`, which also waits for expiry.
+  Status BeforeRead(const KeyRange& range, Revision revision) const;
+  Status AwaitExpiry(const KeyRange& range, bool local) const;
+  // OK if the store may be read without catching up.
+  virtual Status CheckLocalCopy() const { return Status::Ok(); }
+  // Clears the NOSPACE alarms that no other member would clear.
+  Status ClearSpaceAlarms();
+
+ private:
+  friend class StoreDb;
+
+  const engine::Store& source() const { return *store_; }
+  std::optional<int64_t> CheckedWallNow() const {
+    return node_->CheckedWallNow();
+  }
+
+  // Node::WriteNow, unless other writes are in flight or a limit is reached.
+  std::optional<StatusOr<server::PlainWrite::Result>> WriteNow(
+      const server::PlainWrite& write, std::optional<bool> sync = std::nullopt);
+  // Checks the quota and proposes.
+  StatusOr<server::ApplyResult> Write(
+      etcdserverpb::InternalRaftRequest* request,
+      std::optional<bool> sync = std::nullopt);
+  Status CheckQuota(const etcdserverpb::InternalRaftRequest& request,
+                    bool etcd_quota = false);
+  // Compacts as the retention allows, and waits, while `missing` returns bytes.
+  Status MakeRoom(const std::function<uint64_t()>& missing);
+  // Adds what fills the store to the error of a full disk.
+  Status ExplainFullDisk(const Status& error);
+  // Notifies the automatic compaction of a write that adds `bytes`.
+  void NoteWrite(uint64_t bytes) {
+    if (auto_compaction_ != nullptr && auto_compaction_->AddWritten(bytes)) {
+      auto_compaction_->CheckGrowth(!replicated_ && !InCallback());
+    }
+  }
+  // The reply is set when that compaction has freed its space.
+  std::shared_ptr<Reply<bool>> WhenCompacted(Revision revision);
+  // Applies backpressure, proposes and waits.
+  StatusOr<server::ApplyResult> Propose(
+      etcdserverpb::InternalRaftRequest* request,
+      std::optional<bool> sync = std::nullopt);
+  StatusOr<server::ApplyResult> ProposeReplicated(
+      const etcdserverpb::InternalRaftRequest& request,
+      std::optional<bool> sync);
+
+  // Writes, and returns the result of such a request.
+  template <typename Result>
+  StatusOr<Result> WriteFor(etcdserverpb::InternalRaftRequest* request);
+  // Overwrites `proposal` with `txn`, and checks it.
+  Status Encode(const TxnRequest& txn,
+                etcdserverpb::InternalRaftRequest* proposal) const;
+
+  // Returns the reply to `start`, a call of the node's Keeper.
+  template <typename Start>
+  Status AskKeeper(const char* name, const Start& start);
+  // Lets the last compaction free its space, unless a view may hold it back.
+  void AwaitCompaction();
+
+  StatusOr<LeaseStatus> GetReplicatedLease(LeaseId id) const;
+
+  // Whether the caller is a callback, the logger or the Env, called by us.
+  bool InCallback() const {
+    return CallbackScope::Inside(this) || loop_->InLoop() || flusher_->InLoop();
+  }
+
+  const DbOptions options_;
+  std::atomic<bool> replicated_ = false;
+  // Used only inside a Call; node_ also under node_mutex_.
+  server::Node* node_ = nullptr;
+  // The node's store, cached here to save each read a virtual call.
+  const engine::Store* store_ = nullptr;
+  server::Expirer* expirer_ = nullptr;
+  CombiningLoop* loop_ = nullptr;
+  Loop* flusher_ = nullptr;
+  Loop* watch_feeder_ = nullptr;
+  archive::Service* archive_ = nullptr;
+  std::optional<StoreQuota> quota_;
+
+  WriteGate gate_{options_.max_tail_bytes};
+  mutable PendingCalls pending_;
+  ReusedRequest::Slot put_request_;
+  ReusedRequest::Slot txn_request_;
+  WatchReaders readers_;
+  // The last compaction that the quota has waited for at all, and to its end.
+  std::atomic<int64_t> awaited_compaction_ = 0;
+  std::atomic<int64_t> freed_compaction_ = 0;
+  std::unique_ptr<AutoCompaction> auto_compaction_;  // null if off or closed
+
+  Mutex snapshot_mutex_;  // two snapshots to one path would share a temporary
+  mutable Mutex node_mutex_;
+  Revision last_revision_ GUARDED_BY(node_mutex_);  // once node_ is null
+};
+
+// Only reads.cc instantiates the reads of StoreDb. Otherwise the linker might
+// choose the copy in a subclass's file, which may be compiled with less
+// optimization.
+extern template class StoreDb<NodeDb>;
+
+// If `error` says that the directory belongs to a cluster, adds `hint` to it.
+Status HintIfClusterDirectory(const Status& error, const std::string& hint);
+
+}  // namespace strata::embed

@@ -1,0 +1,73 @@
+// The waits that precede each read of a NodeDb, and those of its reads that
+// need the node and not only the store.
+#include <memory>
+#include <vector>
+
+#include "library/embedded/node_db.h"
+#include "library/embedded/store_reads.h"
+#include "node/expirer.h"
+#include "node/replication/lost_log.h"
+
+namespace strata::embed {
+
+Status NodeDb::BeforeRead(const KeyRange& range, Revision revision) const {
+  if (replicated_) RETURN_IF_ERROR(BeforeKeylessRead());
+  if (revision > Revision() || !expirer_->IsBehind()) return Status::Ok();
+  return AwaitExpiry(range, options_.local_reads);
+}
+
+// The delete may have to wait for the callback that calls this.
+Status NodeDb::AwaitExpiry(const KeyRange& range, bool local) const {
+  if (!expirer_->IsBehind() || InCallback() ||
+      (local && !expirer_->HoldsLocalReads())) {
+    return Status::Ok();
+  }
+  return Await<Status>("a read", [&](const auto& reply) {
+    expirer_->Await(std::vector{range}, reply);
+  });
+}
+
+template class StoreDb<NodeDb>;
+
+StatusOr<ReadView> NodeDb::NewLocalView() const {
+  const Call call(calls());
+  if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(CheckLocalCopy());
+  RETURN_IF_ERROR(AwaitExpiry(kAllKeys, /*local=*/true));
+  return HeldStore(store_).NewView(pins(), Revision());
+}
+
+StatusOr<DbStats> NodeDb::GetStats() const {
+  return ReadKeyless([this](HeldStore store) {
+    // Deleting expired keys fails if the store cannot be written. Ignore that
+    // error, because the user needs the sizes most in just that case.
+    AwaitExpiry(kAllKeys, options_.local_reads).IgnoreError();
+    return StatusOr(StatsOf(*store));
+  });
+}
+
+StatusOr<std::unique_ptr<WatchReader>> NodeDb::Watch(
+    const WatchRequest& request) {
+  const Call call(calls());
+  if (call.refused()) return StoreClosedError();
+  if (request.start <= Revision()) RETURN_IF_ERROR(BeforeKeylessRead());
+  const auto check = [node = node_, replicated = replicated_.load()] {
+    return replicated ? server::CheckLogNotLost(node->replication())
+                      : Status::Ok();
+  };
+  return FaultDomain::Critical([&] {
+    return readers_.New(node_->watch_hub(), watch_feeder_, request, check);
+  });
+}
+
+Revision NodeDb::revision() const {
+  const Call call(calls());
+  if (!call.refused()) {
+    BeforeKeylessRead().IgnoreError();
+    return node_->store()->revision();
+  }
+  const MutexLock lock(&node_mutex_);
+  return node_ != nullptr ? node_->store()->revision() : last_revision_;
+}
+
+}  // namespace strata::embed

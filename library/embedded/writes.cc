@@ -1,0 +1,389 @@
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <variant>
+
+#include "base/host/memory_reserve.h"
+#include "library/db/author.h"
+#include "library/db/batch_txn.h"
+#include "library/embedded/node_db.h"
+#include "library/embedded/write_limits.h"
+#include "library/db/txn_shape.h"
+#include "engine/errors.h"
+#include "engine/history/state/kept_state.h"
+#include "engine/store/pinned_reader.h"
+#include "engine/store/txn_writes.h"
+#include "node/quota_room.h"
+#include "node/state/convert.h"
+#include "node/state/count_guard.h"
+#include "node/state/quota.h"
+#include "node/state/validate.h"
+
+namespace strata::embed {
+
+using etcdserverpb::InternalRaftRequest;
+
+namespace {
+
+// How long a write that exceeds the quota waits for a compaction in progress.
+constexpr Duration kCompactionWait = std::chrono::seconds(5);
+constexpr Duration kCompactionPoll = std::chrono::milliseconds(10);
+constexpr int kCompactionRounds = 8;
+
+// Also waits for the compactions.
+std::shared_ptr<Reply<bool>> WhenSwept(engine::Store* store) {
+  auto done = std::make_shared<Reply<bool>>();
+  FaultDomain::Critical([&] {
+    store->AfterCompactions([done](const Status&) { done->Set(true); });
+  });
+  return done;
+}
+
+// The log, the memtable and the flush each copy a request.
+constexpr uint64_t kCopiesOfRequest = 4;
+
+constexpr int kAuthAttempts = 10;
+
+}  // namespace
+
+// Concurrent writes are proposed instead, so that they share a sync.
+std::optional<StatusOr<server::PlainWrite::Result>> NodeDb::WriteNow(
+    const server::PlainWrite& write, std::optional<bool> sync) {
+  std::optional<StatusOr<server::PlainWrite::Result>> result;
+  if (replicated_ || !write.is_plain()) return result;
+  const engine::Store* const store = node_->store();
+  const uint64_t memtable_bytes = store->memtable_bytes();
+  const uint64_t left =
+      server::QuotaRoom(quota_->bytes(), store).Left(memtable_bytes);
+  if (write.quota_cost() < left && !quota_->IsWarningDue(left) &&
+      gate_.IsClear(memtable_bytes)) {
+    loop_->RunIfIdle([&] { result = node_->WriteNow(write, sync); });
+  }
+  if (result && result->ok()) NoteWrite(write.quota_cost());
+  return result;
+}
+
+StatusOr<server::ApplyResult> NodeDb::Write(InternalRaftRequest* request,
+                                            std::optional<bool> sync) {
+  RETURN_IF_ERROR(CheckQuota(*request));
+  StatusOr<server::ApplyResult> result = Propose(request, sync);
+  if (result.ok()) return result;
+  if (result.status().reason() != Reason::kNoSpace) {
+    return ExplainFullDisk(result.status());
+  }
+  // The request fits, so the alarm is outdated: a server, a client or an
+  // earlier release has left it.
+  RETURN_IF_ERROR(ClearSpaceAlarms());
+  return Propose(request, sync);
+}
+
+void NodeDb::WriteGroup(std::span<GroupedWrite> writes) {
+  const Call call(calls());
+  // The quota is checked here, so an alarm is outdated.
+  Status admitted = call.refused() ? StoreClosedError() : ClearSpaceAlarms();
+  uint64_t bytes = 0;
+  for (GroupedWrite& write : writes) {
+    write.status =
+        admitted.ok() ? CheckQuota(*write.request, write.etcd_quota) : admitted;
+    if (!write.status.ok()) continue;
+    node_->auth()->NameRoot(write.request);
+    bytes += write.request->ByteSizeLong();
+  }
+  const uint64_t needed = kCopiesOfRequest * bytes;
+  admitted = needed > kMemoryReserveBytes && !HasMemoryFor(needed)
+                 ? OutOfMemoryError()
+                 : gate_.Enter(bytes, /*may_wait=*/true);
+  size_t pending = 0;
+  for (GroupedWrite& write : writes) {
+    if (write.status.ok()) write.status = admitted;
+    if (write.status.ok()) ++pending;
+  }
+  if (!admitted.ok()) return;
+  const WriteGate::Entered entered{&gate_, bytes};
+  bool done = pending == 0;
+  const auto propose = [&] {
+    for (GroupedWrite& write : writes) {
+      if (!write.status.ok()) continue;
+      node_->ProposeWithSync(write.request, write.sync,
+                             [&](const StatusOr<server::ApplyResult>& result) {
+                               write.status = result.status();
+                               done = --pending == 0;
+                             });
+    }
+  };
+  // On the loop, so that the replies come one at a time.
+  if (!done) loop_->RunUntilDone(&done, [&] { loop_->Post(propose); });
+  for (GroupedWrite& write : writes) {
+    write.status = ExplainFullDisk(write.status);
+  }
+}
+
+Status NodeDb::ExplainFullDisk(const Status& error) {
+  if (error.reason() != Reason::kDiskFull ||
+      error.code() != Code::kResourceExhausted || InCallback()) {
+    return error;
+  }
+  return error.WithHint(quota_->ExplainFullDisk());
+}
+
+Status NodeDb::ClearSpaceAlarms() {
+  if (node_->alarms().empty()) return Status::Ok();
+  const snapshot::Membership membership = node_->membership();
+  for (const server::AlarmRecord& alarm : node_->alarms()) {
+    if (alarm.type != etcdserverpb::NOSPACE) continue;
+    if (alarm.member != node_->member_id() &&
+        membership.members.contains(alarm.member)) {
+      continue;
+    }
+    InternalRaftRequest clear;
+    clear.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
+    clear.mutable_alarm()->set_memberid(alarm.member.value());
+    clear.mutable_alarm()->set_alarm(etcdserverpb::NOSPACE);
+    RETURN_IF_ERROR(Propose(&clear).status());
+  }
+  return Status::Ok();
+}
+
+Status NodeDb::CheckQuota(const InternalRaftRequest& request, bool etcd_quota) {
+  const uint64_t cost = server::QuotaCost(request);
+  if (cost > 0) NoteWrite(cost);
+  uint64_t quota =
+      quota_->bytes() < 0 ? UINT64_MAX : static_cast<uint64_t>(quota_->bytes());
+  const auto used = [store = node_->store()] {
+    return server::QuotaRoom::Used(*store, store->memtable_bytes());
+  };
+  const uint64_t before = used();
+  if (!replicated_ && quota_->IsWarningDue(quota - std::min(quota, before)) &&
+      !InCallback()) {
+    const CallbackScope scope(this);
+    quota_->WarnOfHistory();
+  }
+  if (etcd_quota) quota = std::min<uint64_t>(quota, server::kDefaultQuotaBytes);
+  if (cost == 0 || before + cost < quota) return Status::Ok();
+  // A request that could never be accepted says so, as in etcd.
+  if (request.ByteSizeLong() > options_.max_request_bytes) {
+    return errors::RequestTooLarge();
+  }
+  if (InCallback()) {
+    return errors::NoSpace().WithHint(
+        "the store has reached DbOptions::quota_bytes");
+  }
+  const auto missing = [&] {
+    return std::max(used() + cost + 1, quota) - quota;
+  };
+  Status made = cost < quota ? MakeRoom(missing) : errors::NoSpace();
+  if (made.reason() != Reason::kNoSpace) return made;
+  return made.WithHint(quota_->ExplainFull(quota, cost));
+}
+
+Status NodeDb::MakeRoom(const std::function<uint64_t()>& missing) {
+  const engine::Store& store = *node_->store();
+  // Other writers may take the space that a compaction has freed.
+  for (int round = 0; round < kCompactionRounds && missing() > 0; ++round) {
+    const Revision freed_to(freed_compaction_);
+    const Revision retained = store.retained_revision();
+    if (auto_compaction_ != nullptr) {
+      auto_compaction_->CompactNow(missing(), freed_to);
+    }
+    const Revision at = store.compact_revision();
+    // What a purge has saved goes in a sweep, without a new compaction.
+    const bool sweeps =
+        !engine::KeptState(*store.Pin()->keyspace()).sweeps().empty();
+    if (at <= freed_to && !sweeps && retained == store.retained_revision())
+      break;
+    if (at.value() <= awaited_compaction_ && IsCompactionHeld(store)) break;
+    const auto done = sweeps ? WhenSwept(node_->store()) : WhenCompacted(at);
+    bool freed = false;
+    for (auto polls = kCompactionWait / kCompactionPoll; !freed && polls > 0;
+         --polls) {
+      if (missing() == 0) return Status::Ok();
+      if (calls()->closed()) return StoreClosedError();
+      freed = done->WaitFor(kCompactionPoll);
+    }
+    awaited_compaction_ = at.value();
+    if (!freed) break;
+    freed_compaction_ = at.value();
+  }
+  return missing() == 0 ? Status::Ok() : errors::NoSpace();
+}
+
+StatusOr<server::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
+                                              std::optional<bool> sync) {
+  // The owner of the directory has all permissions.
+  node_->auth()->NameRoot(request);
+  const uint64_t bytes = request->ByteSizeLong();
+  // A write that outgrows the reserve could be neither finished nor undone.
+  if (const uint64_t needed = kCopiesOfRequest * bytes;
+      needed > kMemoryReserveBytes && bytes <= options_.max_request_bytes &&
+      !HasMemoryFor(needed)) {
+    return OutOfMemoryError();
+  }
+  // The flusher cannot wait for itself, nor the log for the flusher.
+  const bool on_loop = loop_->InLoop();
+  RETURN_IF_ERROR(
+      gate_.Enter(bytes, /*may_wait=*/!on_loop && !flusher_->InLoop()));
+  const WriteGate::Entered entered{&gate_, bytes};
+  bool done = false;
+  StatusOr<server::ApplyResult> result = server::ApplyResult();
+  if (on_loop) {
+    result = WouldDeadlock("a write");
+  } else if (replicated_) {
+    result = ProposeReplicated(*request, sync);
+  } else {
+    // The caller's thread does the work if no other does.
+    loop_->RunUntilDone(&done, [&] {
+      node_->ProposeWithSync(request, sync,
+                             [&](StatusOr<server::ApplyResult> reply) {
+                               result = std::move(reply);
+                               done = true;
+                             });
+    });
+  }
+  return result;
+}
+
+StatusOr<server::ApplyResult> NodeDb::ProposeReplicated(
+    const InternalRaftRequest& request, std::optional<bool> sync) {
+  for (int attempt = 1;; ++attempt) {
+    // The node borrows the request until it replies, which may be after Close
+    // has ended this call.
+    const auto copy = std::make_shared<InternalRaftRequest>(request);
+    node_->auth()->NameRoot(copy.get());
+    auto result =
+        Await<StatusOr<server::ApplyResult>>("a write", [&](const auto& reply) {
+          node_->ProposeWithSync(
+              copy.get(), sync,
+              [copy, reply](StatusOr<server::ApplyResult> applied) {
+                reply(std::move(applied));
+              });
+        });
+    // An earlier entry had changed the users, so the request had no effect. The
+    // node has applied that entry by now.
+    const bool outdated =
+        !result.ok() && (result.status().reason() == Reason::kUserEmpty ||
+                         result.status().reason() == Reason::kAuthOldRevision);
+    if (!outdated || attempt == kAuthAttempts) return result;
+  }
+}
+
+template <typename Result>
+StatusOr<Result> NodeDb::WriteFor(InternalRaftRequest* request) {
+  StatusOr<server::ApplyResult> applied = Write(request);
+  if (!applied.ok()) {
+    return NameLimit(applied.status(), *request, options_);
+  }
+  Result& result = std::get<Result>(*applied);
+  OwnBytes(&result);
+  return std::move(result);
+}
+
+StatusOr<PutResult> NodeDb::Put(const PutRequest& request) {
+  const Call call(calls());
+  if (call.refused()) return StoreClosedError();
+  const api::TakenAuthor author;
+  if (const auto written =
+          WriteNow(server::PlainWrite(request, author.name()))) {
+    if (!written->ok()) return written->status();
+    return PutResult{.revision = (*written)->revision, .prev = {}};
+  }
+  ReusedRequest proposal(&put_request_);
+  server::ToProto(request, proposal->mutable_put());
+  author.SetIn(proposal->mutable_put());
+  RETURN_IF_ERROR(server::CheckPut(proposal->put()));
+  StatusOr<PutResult> result = WriteFor<PutResult>(proposal.get());
+  if (result.ok()) proposal.Keep();
+  return result;
+}
+
+StatusOr<DeleteRangeResult> NodeDb::DeleteRange(
+    const DeleteRangeRequest& request) {
+  const Call call(calls());
+  if (call.refused()) return StoreClosedError();
+  const api::TakenAuthor author;
+  if (const auto written =
+          WriteNow(server::PlainWrite(request, author.name()))) {
+    if (!written->ok()) return written->status();
+    return DeleteRangeResult{.revision = (*written)->revision,
+                             .deleted = (*written)->deleted,
+                             .prev = {}};
+  }
+  InternalRaftRequest proposal;
+  server::ToProto(request, proposal.mutable_delete_range());
+  author.SetIn(proposal.mutable_delete_range());
+  RETURN_IF_ERROR(server::CheckDeleteRange(proposal.delete_range()));
+  return WriteFor<DeleteRangeResult>(&proposal);
+}
+
+Status NodeDb::Encode(const TxnRequest& txn,
+                      InternalRaftRequest* proposal) const {
+  server::ToProto(txn, proposal->mutable_txn());
+  const uint64_t max_ops = std::min<uint64_t>(options_.max_txn_ops, INT64_MAX);
+  return server::CheckTxn(proposal->txn(), static_cast<int64_t>(max_ops));
+}
+
+StatusOr<TxnResult> NodeDb::Txn(const TxnRequest& request) {
+  const Call call(calls());
+  if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(CheckTxnShape(request));
+  ReusedRequest proposal(&txn_request_);
+  if (const Status valid = Encode(request, proposal.get()); !valid.ok()) {
+    return NameLimit(valid, *proposal.get(), options_);
+  }
+  if (server::IsProbe(proposal->txn()))
+    return node_->Probe(proposal->txn(), options_.max_txn_ops);
+  const api::TakenAuthor author;
+  author.SetIn(proposal->mutable_txn());
+  StatusOr<TxnResult> result = WriteFor<TxnResult>(proposal.get());
+  if (result.ok()) proposal.Keep();
+  return result;
+}
+
+StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
+                                    const WriteOptions& options) {
+  const Call call(calls());
+  if (call.refused()) return StoreClosedError();
+  if (batch.empty() && !options.sync.value_or(false)) {
+    RETURN_IF_ERROR(BeforeKeylessRead());
+    return WriteResult{.revision = node_->store()->revision(),
+                       .unchanged = true};
+  }
+  const api::TakenAuthor author;
+  const TxnRequest txn = api::TxnOf(batch);
+  const server::PlainWrite write(txn, options_.max_txn_ops, author.name());
+  if (const auto written = WriteNow(write, options.sync)) {
+    if (!written->ok()) return written->status();
+    return WriteResult{(*written)->revision, (*written)->deleted == 0};
+  }
+  ReusedRequest proposal(&txn_request_);
+  // A plain batch has no overlaps. The transaction's own check would not prove
+  // that, because it lets deletes overlap.
+  if (!write.is_plain() || !Encode(txn, proposal.get()).ok()) {
+    Status valid = Encode(api::TxnOf(batch.WithoutOverlaps()), proposal.get());
+    // The parts into which a deleted range was split count as one operation.
+    if (valid.reason() == Reason::kTooManyOps &&
+        batch.size() <= options_.max_txn_ops) {
+      valid = server::CheckTxn(proposal->txn(), INT64_MAX);
+    }
+    if (!valid.ok()) return NameLimit(valid, *proposal.get(), options_);
+  }
+  author.SetIn(proposal->mutable_txn());
+  const auto applied = Write(proposal.get(), options.sync);
+  if (!applied.ok()) {
+    return NameLimit(applied.status(), *proposal.get(), options_);
+  }
+  proposal.Keep();
+  const auto& result = std::get<TxnResult>(*applied);
+  return WriteResult{result.revision, !engine::HasChanged(result)};
+}
+
+Status NodeDb::Compact(Revision revision) {
+  const Call call(calls());
+  if (call.refused()) return StoreClosedError();
+  InternalRaftRequest proposal;
+  proposal.mutable_compaction()->set_revision(revision.value());
+  return Write(&proposal).status();
+}
+
+}  // namespace strata::embed

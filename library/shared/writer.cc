@@ -1,0 +1,372 @@
+#include "library/shared/writer.h"
+
+#include <algorithm>
+#include <chrono>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+#include "base/host/threads.h"
+#include "base/limits.h"
+#include "base/posix/namespaces.h"
+#include "library/db/session_lease.h"
+#include "engine/errors.h"
+#include "engine/store/lease_table.h"
+#include "node/expirer.h"
+#include "node/state/command.h"
+
+namespace strata::embed::shared {
+namespace {
+
+using etcdserverpb::InternalRaftRequest;
+
+constexpr Duration kExtensionInterval = std::chrono::milliseconds(250);
+constexpr Duration kGatherMax = std::chrono::milliseconds(2);
+
+StatusOr<WriteReply> ToReply(StatusOr<server::ApplyResult>* applied) {
+  RETURN_IF_ERROR(applied->status());
+  return std::visit(
+      []<typename Result>(Result& result) -> WriteReply {
+        if constexpr (std::is_same_v<Result, server::LeaseGrantResult>) {
+          return result.id;
+        } else if constexpr (std::is_convertible_v<Result, WriteReply>) {
+          return std::move(result);
+        } else {
+          return {};
+        }
+      },
+      **applied);
+}
+
+StatusOr<PurgeReply> PurgeFor(const Request& request, NodeDb* db) {
+  Decoder decoder{std::string(request.write)};
+  PurgeRequest purge;
+  request.method == Method::kForget ? decoder(purge.key, purge.prefix)
+                                    : decoder(purge);
+  RETURN_IF_ERROR(decoder.Finish());
+  ASSIGN_OR_RETURN(EraseResult result, db->Forget(purge));
+  return PurgeReply{std::move(result)};
+}
+
+Status ChangeKept(const Request& request, NodeDb* db) {
+  Decoder decoder{std::string(request.write)};
+  KeepRule rule;
+  decoder(rule);
+  RETURN_IF_ERROR(decoder.Finish());
+  return request.method == Method::kKeep ? db->Keep(rule)
+                                         : db->RemoveKeepRule(rule.prefix);
+}
+
+}  // namespace
+
+Writer::Writer(const std::string& directory, const DbOptions& options,
+               SharedMemory* memory)
+    : directory_(directory),
+      env_(options.env),
+      memory_(memory),
+      mailbox_(&memory->mailbox, env_, SharedPaths(directory).folder),
+      clock_offset_(MonotonicOffset()),
+      db_(options) {}
+
+Status Writer::Start() {
+  const std::string times = SharedPaths(directory_).leases;
+  const bool is_first = !env_->Exists(times);  // the first process removes it
+  RETURN_IF_ERROR(lease_times_.Open(env_, times));
+  RETURN_IF_ERROR(db_.Start(directory_, this));
+  if (is_first) AgeLocks();
+  const FaultDomain::Effect effect;
+  if (effect.refused()) return AbandonedError();
+  // The replay has replied to the calls that are in the log.
+  mailbox_.Requeue();
+  RestoreLeases();
+  return Status::Ok();
+}
+
+Time Writer::MachineNow() const { return MonotonicNow() - clock_offset_; }
+
+// Later writers continue from the times that are left.
+void Writer::AgeLocks() {
+  db_.AgeLocks();
+  for (const engine::LeaseRecord& lease :
+       db_.node()->store()->leases().List()) {
+    if (!api::IsSessionLease(lease.id)) continue;
+    const StatusOr<Duration> left = db_.node()->LeaseTimeLeft(lease.id);
+    if (!left.ok()) continue;
+    const Duration age = std::chrono::seconds(lease.ttl_seconds) - *left;
+    lease_times_.Set(lease.id, MachineNow() - age).IgnoreError();
+  }
+}
+
+// A renewal that has waited for the takeover is in time.
+void Writer::RestoreLeases() {
+  const Time now = MachineNow();
+  const engine::LeaseTable& leases = db_.node()->store()->leases();
+  for (const LeaseId id : mailbox_.PostedRenewals()) {
+    if (leases.Find(id)) lease_times_.Set(id, now).IgnoreError();
+  }
+  for (const engine::LeaseRecord& lease : leases.List()) {
+    const Time renewed = std::min(lease_times_.GetOrSet(lease.id, now), now);
+    db_.node()->ShortenLease(
+        lease.id, std::chrono::seconds(lease.ttl_seconds) - (now - renewed));
+  }
+}
+
+// A lease must not expire while its renewal waits behind a slow write.
+void Writer::ExtendWaitingLeases(Loop* loop) {
+  for (const LeaseId id : mailbox_.PostedRenewals()) {
+    if (!db_.node()->LeaseTimeLeft(id).ok()) continue;
+    db_.node()->RenewLease(id, [](const StatusOr<int64_t>&) {});
+  }
+  loop->After(kExtensionInterval, [this, loop] { ExtendWaitingLeases(loop); });
+}
+
+Status Writer::Close(bool has_successor) {
+  lease_loop_.reset();
+  return db_.Stop(has_successor ? Closing::kQuickly : Closing::kThoroughly);
+}
+
+bool Writer::WantsResult(const InternalRaftRequest& request) const {
+  return mailbox_.IsTaken(request.id());
+}
+
+void Writer::OnRevoking(std::vector<std::string> keys) {
+  revoked_keys_ = Encode(keys);
+}
+
+void Writer::OnApplied(const InternalRaftRequest& request, LogIndex index,
+                       Term term, StatusOr<server::ApplyResult>* result) {
+  const FaultDomain::Effect effect;
+  if (effect.refused()) return;
+  if (index > memory_->feed.end().index) {
+    if (result->ok() && request.has_lease_grant()) {
+      lease_times_.Set(LeaseId(request.lease_grant().id()), MachineNow())
+          .IgnoreError();
+    } else if (result->ok() && request.has_lease_revoke()) {
+      lease_times_.Erase(LeaseId(request.lease_revoke().id()));
+    }
+    Publish(request, index, term, result->status());
+  }
+  revoked_keys_.clear();
+  if (!WantsResult(request)) return;
+  if (!waiting_after_sync_) waiting_after_sync_ = mailbox_.CountPosted();
+  mailbox_.Answer(request.id(), EncodeReply(ToReply(result)));
+}
+
+// Readers know no leases (server::AppliedEntry).
+void Writer::Publish(const InternalRaftRequest& request, LogIndex index,
+                     Term term, const Status& result) {
+  if (wipes_feed_ && wipes_feed_.exchange(false)) {
+    return memory_->feed.Wipe(index);
+  }
+  if (result.code() == Code::kNotFound ||
+      result.code() == Code::kPermissionDenied) {
+    return memory_->feed.Publish(index, term, {});
+  }
+  const auto& message = server::LoggedMessage(request);
+  if (message.ByteSizeLong() + revoked_keys_.size() > Feed::kEntryBytesMax) {
+    return memory_->feed.Skip(index);
+  }
+  CHECK(message.SerializeToString(&entry_));
+  memory_->feed.Publish(index, term, entry_, revoked_keys_);
+}
+
+void Writer::Serve(const std::atomic<bool>& stopping, const IsGone& is_gone) {
+  for (Time next_parking = {};;) {
+    const uint32_t seen = mailbox_.posted()->Read();
+    if (stopping || FaultDomain::Current()->failed()) return;
+    if (const Time now = MonotonicNow(); now >= next_parking) {
+      Park(is_gone);
+      next_parking = now + kPollInterval;
+    }
+    if (mailbox_.CountPosted() == 0) {
+      mailbox_.posted()->Wait(seen, kPollInterval);
+      continue;
+    }
+    if (lease_loop_ == nullptr && db_.node()->store()->leases().size() > 0) {
+      lease_loop_ = NewLazyLoop("strata-leases");
+      ExtendWaitingLeases(lease_loop_.get());
+    }
+    std::vector<Write> writes;
+    for (const CallId call : Take()) {
+      const Status dispatched = Dispatch(call, &writes);
+      if (!dispatched.ok()) Answer(call, Encode(dispatched));
+    }
+    if (!writes.empty()) Commit(&writes);
+  }
+}
+
+void Writer::Park(const IsGone& is_gone) {
+  const FaultDomain::Effect effect;
+  if (!effect.refused()) mailbox_.Park(is_gone);
+}
+
+std::vector<CallId> Writer::Take() {
+  const FaultDomain::Effect effect;
+  if (effect.refused()) return {};
+  return mailbox_.Take(limits::kMaxLogBatchBytes);
+}
+
+// After a shortage has stopped this writer, the next one knows the outcome.
+void Writer::Answer(CallId call, const std::string& reply) {
+  const FaultDomain::Effect effect;
+  const FaultDomain* const domain = FaultDomain::Current();
+  if (domain == nullptr || !domain->failed()) mailbox_.Answer(call, reply);
+}
+
+Status Writer::Dispatch(CallId call, std::vector<Write>* writes) {
+  ASSIGN_OR_RETURN(std::string message, mailbox_.ReadRequest(call));
+  Decoder decoder(std::move(message));
+  Request request;
+  decoder(request);
+  RETURN_IF_ERROR(decoder.Finish());
+  if (request.method == Method::kWrite) return AddWrite(call, request, writes);
+  if (request.method == Method::kAwaitExpiry) return AwaitExpiry(call, request);
+  if (request.method == Method::kShrink) {
+    shrink_loop_->Post([this, call] { Shrink(call); });
+  } else if (request.method == Method::kErase) {
+    shrink_loop_->Post([this, call] { Erase(call); });
+  } else {
+    Answer(call, Query(request));
+  }
+  return Status::Ok();
+}
+
+Status Writer::AddWrite(CallId call, const Request& request,
+                        std::vector<Write>* writes) {
+  server::Command command;
+  RETURN_IF_ERROR(
+      server::DecodeCommand({.data = std::string(request.write)}, &command));
+  auto* const write = std::get_if<InternalRaftRequest>(&command);
+  if (write == nullptr) return InternalError("the write is empty");
+  write->set_id(call);
+  if (write->has_lease_grant() && write->lease_grant().id() == 0) {
+    // The node's IDs come from the clock, so they may repeat after a takeover.
+    write->mutable_lease_grant()->set_id(static_cast<int64_t>(call >> 1));
+  }
+  if (write->has_lease_grant()) {
+    db_.NoteRenewal(LeaseId(write->lease_grant().id()));
+  }
+  writes->push_back(
+      {call, request.argument != 0, request.etcd_quota, std::move(*write)});
+  return Status::Ok();
+}
+
+Status Writer::AwaitExpiry(CallId call, const Request& request) {
+  ASSIGN_OR_RETURN(const server::Command command,
+                   server::DecodeCommand({.data = std::string(request.write)}));
+  const auto* const reads = std::get_if<InternalRaftRequest>(&command);
+  if (reads == nullptr) return InternalError("the read is empty");
+  db_.node()->expirer()->Await(*reads, [this, call](const Status& status) {
+    if (status.ok() || !db_.closed()) Answer(call, Encode(status));
+  });
+  return Status::Ok();
+}
+
+std::string Writer::Query(const Request& request) {
+  switch (request.method) {
+    case Method::kRenewLease:
+      return EncodeReply(Renew(LeaseId(request.argument)));
+    case Method::kGetLease:
+      return EncodeReply(db_.GetLease(LeaseId(request.argument)));
+    case Method::kListLeases:
+      return EncodeReply(db_.ListLeases());
+    case Method::kGetStats:
+      return EncodeReply(db_.GetStats());
+    case Method::kArchiveStatus:
+      return EncodeReply(db_.GetArchiveStatus());
+    case Method::kIsArchived:
+      return EncodeReply(IsArchived(Revision(request.argument)));
+    case Method::kKeep:
+    case Method::kRemoveKeepRule:
+      return Encode(ChangeKept(request, &db_));
+    case Method::kForget:
+      return Encode(PurgeFor(request, &db_).status());
+    case Method::kPurge:
+      return EncodeReply(PurgeFor(request, &db_));
+    default:
+      return Encode(InternalError("another process has sent an unknown call"));
+  }
+}
+
+StatusOr<int64_t> Writer::Renew(LeaseId id) {
+  if (db_.node()->LeaseTimeLeft(id).ok()) {
+    StatusOr<int64_t> ttl = db_.KeepLeaseAlive(id);
+    if (ttl.ok()) RETURN_IF_ERROR(lease_times_.Set(id, MachineNow()));
+    if (ttl.status().code() != Code::kNotFound) return ttl;
+  }
+  // The caller must find the keys gone. Waiting for the node's own revocation
+  // would block all processes for as long as the disk refuses it.
+  InternalRaftRequest revoke;
+  revoke.mutable_lease_revoke()->set_id(id.value());
+  NodeDb::GroupedWrite write = {.request = &revoke};
+  db_.WriteGroup({&write, 1});
+  return write.status.ok() ? errors::LeaseNotFound() : write.status;
+}
+
+StatusOr<ArchiveStatus> Writer::IsArchived(Revision revision) {
+  ASSIGN_OR_RETURN(ArchiveStatus status, db_.GetArchiveStatus());
+  status.error = db_.WaitArchived(revision, Duration::zero());
+  return status;
+}
+
+void Writer::Shrink(CallId call) {
+  const auto shrunk = db_.Shrink([this, call](const ShrinkProgress& step) {
+    memory_->shrink.file_bytes = step.file_bytes;
+    memory_->shrink.live_bytes = step.live_bytes;
+    memory_->shrink.written_bytes = step.written_bytes;
+    memory_->shrink.call = call;
+    if (step.blocker.has_value()) memory_->feed.CountReaderWait();
+    return !mailbox_.IsAbandoned(call);
+  });
+  if (shrunk.ok() || !db_.closed()) Answer(call, EncodeReply(shrunk));
+}
+
+// An erasure logs an entry, so the feed is wiped before it ends.
+void Writer::Erase(CallId call) {
+  wipes_feed_ = true;
+  const auto erased = db_.EraseCompacted([&](const EraseProgress& step) {
+    memory_->shrink.file_bytes = static_cast<uint64_t>(step.step);
+    memory_->shrink.live_bytes = step.blocked ? 1 : 0;
+    memory_->shrink.written_bytes = step.written_bytes;
+    memory_->shrink.call = call;
+    if (step.blocked) memory_->feed.CountReaderWait();
+    return !mailbox_.IsAbandoned(call);
+  });
+  if (erased.ok() || !db_.closed()) Answer(call, EncodeReply(erased));
+}
+
+void Writer::Commit(std::vector<Write>* writes) {
+  std::vector<NodeDb::GroupedWrite> group;
+  group.reserve(writes->size());
+  bool syncs = false;
+  for (Write& write : *writes) {
+    group.push_back({.request = &write.request,
+                     .sync = write.sync,
+                     .etcd_quota = write.etcd_quota});
+    syncs |= write.sync;
+  }
+  const Time began = MonotonicNow();
+  waiting_after_sync_.reset();
+  db_.WriteGroup(group);
+  for (size_t i = 0; i < group.size(); ++i) {
+    // OnApplied has replied to those that were applied.
+    const Status& refusal = group[i].status;
+    if (!refusal.ok()) Answer((*writes)[i].call, Encode(refusal));
+  }
+  // Callers that just got a reply often write again. If the next sync began
+  // without them, they would take turns with the others, at half the rate.
+  if (!syncs) return;
+  AwaitCalls(group.size() + waiting_after_sync_.value_or(0),
+             std::min((MonotonicNow() - began) / 2, kGatherMax));
+}
+
+void Writer::AwaitCalls(size_t count, Duration timeout) {
+  const Time deadline = MonotonicNow() + timeout;
+  for (; timeout > Duration::zero(); timeout = deadline - MonotonicNow()) {
+    const uint32_t seen = mailbox_.posted()->Read();
+    if (mailbox_.CountPosted() >= count) return;
+    mailbox_.posted()->Wait(seen, timeout);
+  }
+}
+
+}  // namespace strata::embed::shared

@@ -1,0 +1,91 @@
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/loop/lazy_loop.h"
+#include "library/embedded/lease_times.h"
+#include "library/embedded/local_db.h"
+#include "library/shared/messages.h"
+#include "library/shared/state.h"
+#include "node/state/apply_hook.h"
+
+namespace strata::embed::shared {
+
+// Has the store open, and serves the calls of all processes. Exists only while
+// its process holds kWriterLock. Used by one thread at a time.
+class Writer final : private server::ApplyHook {
+ public:
+  Writer(const std::string& directory, const DbOptions& options,
+         SharedMemory* memory);
+  ~Writer() override { Close(/*has_successor=*/true).IgnoreError(); }
+
+  // Opens the store, and completes the previous writer's unfinished calls.
+  Status Start();
+  // Returns when `stopping` is set and Mailbox::posted is notified, or when the
+  // FaultDomain fails.
+  void Serve(const std::atomic<bool>& stopping, const IsGone& is_gone);
+  // Unanswered calls are left to the next writer.
+  Status Close(bool has_successor);
+
+ private:
+  struct Write {
+    CallId call = 0;
+    bool sync = false;
+    bool etcd_quota = false;
+    etcdserverpb::InternalRaftRequest request = {};
+  };
+
+  bool WantsResult(
+      const etcdserverpb::InternalRaftRequest& request) const override;
+  void OnRevoking(std::vector<std::string> keys) override;
+  void OnApplied(const etcdserverpb::InternalRaftRequest& request,
+                 LogIndex index, Term term,
+                 StatusOr<server::ApplyResult>* result) override;
+  void OnNextDeadline(Timestamp next) override {
+    memory_->next_deadline = next;
+  }
+  void Publish(const etcdserverpb::InternalRaftRequest& request, LogIndex index,
+               Term term, const Status& result);
+
+  std::vector<CallId> Take();
+  void Answer(CallId call, const std::string& reply);
+  void Park(const IsGone& is_gone);
+  // The machine's monotonic clock, which all time namespaces agree on.
+  Time MachineNow() const;
+  void AgeLocks();
+  void RestoreLeases();
+  void ExtendWaitingLeases(Loop* loop);
+  // Serves the call, or adds it to `writes`.
+  Status Dispatch(CallId call, std::vector<Write>* writes);
+  Status AddWrite(CallId call, const Request& request,
+                  std::vector<Write>* writes);
+  Status AwaitExpiry(CallId call, const Request& request);
+  std::string Query(const Request& request);
+  StatusOr<int64_t> Renew(LeaseId id);
+  StatusOr<ArchiveStatus> IsArchived(Revision revision);
+  void Shrink(CallId call);  // on shrink_loop_
+  void Erase(CallId call);   // on shrink_loop_
+  void Commit(std::vector<Write>* writes);
+  void AwaitCalls(size_t count, Duration timeout);
+
+  const std::string directory_;
+  Env* const env_;
+  SharedMemory* const memory_;
+  Mailbox mailbox_;
+  const Duration clock_offset_;
+  LeaseTimes lease_times_;
+  std::string revoked_keys_;  // encoded, for the entry that is being applied
+  std::string entry_;         // reused by Publish
+  std::atomic<bool> wipes_feed_ = false;  // in place of the next entry
+  // The calls that were posted when the first of a group was answered.
+  std::optional<size_t> waiting_after_sync_;
+  LocalDb db_;
+  std::unique_ptr<Loop> lease_loop_;  // null until there is a lease
+  const std::unique_ptr<Loop> shrink_loop_ = NewLazyLoop("strata-shrink");
+};
+
+}  // namespace strata::embed::shared

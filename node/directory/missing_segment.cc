@@ -1,0 +1,36 @@
+#include "node/directory/missing_segment.h"
+
+#include "wal/reader.h"
+
+namespace strata::server {
+namespace {
+
+bool BeginsTooLate(const Status& status) {
+  return status.code() == Code::kNotFound &&
+         status.reason() == Reason::kLogSegmentMissing;
+}
+
+}  // namespace
+
+Status ExplainMissingStart(const Status& status, Env* env,
+                           const std::string& directory) {
+  if (!BeginsTooLate(status)) return status;
+  ASSIGN_OR_RETURN(const wal::LogFiles files, wal::ListLog(env, directory));
+  if (!files.names.empty()) {
+    wal::WalReader reader(files.With(wal::NewestRun(files.names)));
+    while (reader.Next()) continue;
+    RETURN_IF_ERROR(reader.JudgeEnd().status());
+  }
+  return DataLossError(status.message()).WithReason(status.reason());
+}
+
+Status ExplainLateLog(const Status& status, const std::string& database,
+                      LogIndex applied) {
+  if (!BeginsTooLate(status)) return status;
+  return DataLossError(status.message() + "; " + database +
+                       " is at log entry " + std::to_string(applied.value()) +
+                       ", so it is outdated, or a segment was lost")
+      .WithReason(status.reason());
+}
+
+}  // namespace strata::server

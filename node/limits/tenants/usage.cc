@@ -1,0 +1,15 @@
+#include "node/limits/tenants/usage.h"
+
+#include "node/limits/tenants/fields.h"
+
+namespace strata::server {
+
+std::string UsageReport::Encode() const { return wire::Encode(*this); }
+
+StatusOr<UsageReport> UsageReport::Decode(std::string_view bytes) {
+  UsageReport report;
+  if (wire::Decode(bytes, &report)) return report;
+  return InvalidArgumentError("cannot decode the report of usage");
+}
+
+}  // namespace strata::server

@@ -1,0 +1,232 @@
+#include "node/state/applier.h"
+
+#include <utility>
+
+#include "engine/history/coding.h"
+#include "engine/history/policy.h"
+#include "engine/store/deadlines.h"
+#include "engine/store/lease_table.h"
+#include "engine/store/txn_writes.h"
+#include "node/state/command.h"
+#include "node/state/convert.h"
+#include "node/state/entry_stamp.h"
+#include "node/limits/tenants/stored_limits.h"
+#include "node/limits/tenants/tenants.h"
+
+namespace strata::server {
+namespace {
+
+template <typename Result>
+StatusOr<ApplyResult> AsApplyResult(StatusOr<Result> result) {
+  if (!result.ok()) return result.status();
+  return ApplyResult(std::move(*result));
+}
+
+StatusOr<PlainWrite::Result> WriteTo(engine::Store* store,
+                                     const PlainWrite& write) {
+  if (write.put() != nullptr) {
+    const StatusOr<PutResult> put = store->Put(*write.put());
+    if (!put.ok()) return put.status();
+    return PlainWrite::Result{.revision = put->revision};
+  }
+  if (write.erase() != nullptr) {
+    ASSIGN_OR_RETURN(const auto erased, store->DeleteRange(*write.erase()));
+    return PlainWrite::Result{erased.revision, erased.deleted};
+  }
+  store->Prefetch(write.batch_keys());
+  ASSIGN_OR_RETURN(const TxnResult written, store->Txn(*write.batch()));
+  return PlainWrite::Result{written.revision,
+                            engine::HasChanged(written) ? 1 : 0};
+}
+
+}  // namespace
+
+StatusOr<PlainWrite::Result> Applier::Apply(const PlainWrite& write,
+                                            int64_t time_micros, LogIndex index,
+                                            Term term) {
+  store_->SetStamp({.micros = time_micros, .by = write.by()});
+  StatusOr<PlainWrite::Result> result = WriteTo(store_, write);
+  if (!result.ok() && IsDamage(result.status())) {
+    damage_ = result.status();
+  }
+  store_->EndEntry(index, term);
+  return result;
+}
+
+StatusOr<ApplyResult> Applier::Apply(
+    const etcdserverpb::InternalRaftRequest& request, LogIndex index, Term term,
+    Waiter waiter) {
+  store_->SetStamp(StampOf(request));
+  StatusOr<ApplyResult> result = Admit(request, index, waiter);
+  if (hook_ != nullptr && damage_.ok()) {
+    hook_->OnApplied(request, index, term, &result);
+  }
+  store_->EndEntry(index, term);
+  return result;
+}
+
+StatusOr<ApplyResult> Applier::Admit(
+    const etcdserverpb::InternalRaftRequest& request, LogIndex index,
+    Waiter waiter) {
+  if (const uint64_t count = request.header().strata_deadline_count()) {
+    store_->deadlines()->RaiseCount(count);
+  }
+  RETURN_IF_ERROR(alarms_->Refusal(request, *cluster_));
+  if (auth_->enabled()) RETURN_IF_ERROR(CheckCaller(request));
+  StatusOr<ApplyResult> result = Dispatch(request, index, waiter);
+  if (IsDamage(result.status())) damage_ = result.status();
+  return result;
+}
+
+Status Applier::CheckCaller(
+    const etcdserverpb::InternalRaftRequest& request) const {
+  const Access access =
+      auth_->AccessOf({.user = request.header().username(),
+                       .revision = request.header().auth_revision()});
+  return access.Check(request, store_->leases());
+}
+
+StatusOr<ApplyResult> Applier::Dispatch(
+    const etcdserverpb::InternalRaftRequest& request, LogIndex index,
+    Waiter waiter) {
+  if (request.has_put()) {
+    PutRequest put = FromProto(request.put());
+    put.prev_kv = put.prev_kv && waiter == Waiter::kClient;
+    return AsApplyResult(store_->Put(put));
+  }
+  if (request.has_txn()) return Txn(FromProto(request.txn()), waiter);
+  if (request.has_delete_range()) {
+    return DeleteRange(FromProto(request.delete_range()), waiter);
+  }
+  if (request.has_compaction() || ChangesKept(request)) return Compact(request);
+  if (request.has_lease_grant()) return GrantLease(request.lease_grant());
+  if (request.has_lease_revoke()) {
+    return RevokeLease(LeaseId(request.lease_revoke().id()));
+  }
+  if (request.has_lease_checkpoint()) {
+    return CheckpointLeases(request.lease_checkpoint());
+  }
+  if (ChangesLimits(request)) {
+    ASSIGN_OR_RETURN(const Limits limits, ApplyLimitChange(request, store_));
+    if (tenants_ != nullptr) tenants_->Install(limits);
+    return ApplyResult(AlarmResult());
+  }
+  if (request.has_alarm()) {
+    const auto& alarm = request.alarm();
+    if (alarm.action() == etcdserverpb::AlarmRequest::ACTIVATE &&
+        !CanBeRaised({MemberId(alarm.memberid()), alarm.alarm()},
+                     cluster_->membership().cluster_version)) {
+      return ApplyResult(AlarmResult());
+    }
+    return ApplyResult(alarms_->Apply(alarm, store_));
+  }
+  if (AuthStore::Takes(request)) {
+    RETURN_IF_ERROR(cluster_->Apply(request, store_));
+    return AsApplyResult(auth_->Apply(request, index, store_));
+  }
+  RETURN_IF_ERROR(cluster_->Apply(request, store_));
+  return ApplyResult();
+}
+
+StatusOr<ApplyResult> Applier::Compact(
+    const etcdserverpb::InternalRaftRequest& request) {
+  const Revision revision(request.compaction().revision());
+  std::function<void()> done;
+  if (compacted_ != nullptr) done = [this, revision] { compacted_(revision); };
+  if (ChangesKept(request)) {
+    const auto change = engine::keep::DecodeRow<engine::keep::KeepChange>(
+        "", request.header().keep_change());
+    if (!change.ok())
+      return InvalidArgumentError("cannot decode the change of kept history");
+    RETURN_IF_ERROR(store_->ChangeKept(*change, revision, done));
+    if (rules_changed_ != nullptr && !request.has_compaction() &&
+        change->kind != engine::keep::KeepChange::Kind::kTrim)
+      rules_changed_();
+  } else {
+    RETURN_IF_ERROR(store_->Compact(revision, std::move(done)));
+  }
+  return ApplyResult(CompactResult{store_->revision()});
+}
+
+StatusOr<ApplyResult> Applier::Txn(TxnRequest request, Waiter waiter) {
+  const bool reads_now = hook_ != nullptr && waiter == Waiter::kClient;
+  if (reads_now || !RemoveReads(waiter, &request)) {
+    return AsApplyResult(store_->Txn(request));
+  }
+  DeferredResult deferred = {.result = {}, .reader = store_->Pin()};
+  ASSIGN_OR_RETURN(deferred.result, store_->Txn(request));
+  return ApplyResult(std::move(deferred));
+}
+
+StatusOr<ApplyResult> Applier::DeleteRange(DeleteRangeRequest request,
+                                           Waiter waiter) {
+  request.prev_kv = request.prev_kv && waiter == Waiter::kClient;
+  if (!request.prev_kv || !IsDeferred(request.range) || hook_ != nullptr) {
+    return AsApplyResult(store_->DeleteRange(request));
+  }
+  request.prev_kv = false;
+  DeferredResult deferred = {.result = {}, .reader = store_->Pin()};
+  ASSIGN_OR_RETURN(DeleteRangeResult deleted, store_->DeleteRange(request));
+  deferred.result = AsTxnResult(std::move(deleted));
+  return ApplyResult(std::move(deferred));
+}
+
+StatusOr<ApplyResult> Applier::GrantLease(
+    const etcdserverpb::LeaseGrantRequest& request) {
+  const engine::LeaseRecord lease{
+      .id = LeaseId(request.id()),
+      .ttl_seconds = lessor_->LastingSeconds(request.ttl())};
+  RETURN_IF_ERROR(store_->GrantLease(lease));
+  lessor_->Granted(lease);
+  Bump(&counters_->leases_granted);
+  counters_->lease_ttl.Add(static_cast<double>(lease.ttl_seconds));
+  return ApplyResult(LeaseGrantResult{lease.id, lease.ttl_seconds});
+}
+
+StatusOr<ApplyResult> Applier::RevokeLease(LeaseId id) {
+  if (hook_ != nullptr) hook_->OnRevoking(store_->leases().Keys(id));
+  RETURN_IF_ERROR(store_->RevokeLease(id).status());
+  lessor_->Revoked(id);
+  Bump(&counters_->leases_revoked);
+  return ApplyResult();
+}
+
+// The remaining times are for the next leader; this leader's timers keep
+// running. As in etcd, the request stops at the first lease that no longer
+// exists.
+StatusOr<ApplyResult> Applier::CheckpointLeases(
+    const etcdserverpb::LeaseCheckpointRequest& request) {
+  for (const etcdserverpb::LeaseCheckpoint& lease : request.checkpoints()) {
+    const LeaseId id(lease.id());
+    RETURN_IF_ERROR(store_->CheckpointLease(id, lease.remaining_ttl()));
+    if (persist_lease_checkpoints_) {
+      store_->PutRecord(engine::Table::kLease, engine::LeaseRecordKey(id),
+                        engine::EncodeLeaseRecord(*store_->leases().Find(id)));
+    }
+    lessor_->Checkpointed(id, lease.remaining_ttl());
+  }
+  return ApplyResult();
+}
+
+Status Applier::Replay(const raft::Entry& entry) {
+  Command command;
+  RETURN_IF_ERROR(DecodeCommand(entry, &command));
+  if (const auto* request =
+          std::get_if<etcdserverpb::InternalRaftRequest>(&command)) {
+    store_->SetStamp(StampOf(*request));
+    // A request refused the first time is refused again; only damage is fatal.
+    const bool wanted = hook_ != nullptr && hook_->WantsResult(*request);
+    StatusOr<ApplyResult> result =
+        Admit(*request, entry.index, wanted ? Waiter::kClient : Waiter::kNone);
+    RETURN_IF_ERROR(damage_);
+    if (hook_ != nullptr) {
+      hook_->OnApplied(*request, entry.index, entry.term, &result);
+    }
+  } else {
+    RETURN_IF_ERROR(cluster_->Apply(command, store_));
+  }
+  store_->EndEntry(entry.index, entry.term);
+  return Status::Ok();
+}
+
+}  // namespace strata::server

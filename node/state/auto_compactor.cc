@@ -1,0 +1,99 @@
+#include "node/state/auto_compactor.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "engine/errors.h"
+
+namespace strata::server {
+namespace {
+
+constexpr Duration kRevisionStep = std::chrono::minutes(5);
+constexpr Duration kLongestInterval = std::chrono::hours(1);
+constexpr int kNotesInInterval = 10;
+
+}  // namespace
+
+AutoCompactor::AutoCompactor(const AutoCompaction& keep, Loop* loop,
+                             Store store, Logger* logger)
+    : keep_(keep),
+      loop_(loop),
+      store_(std::move(store)),
+      logger_(logger),
+      anchor_(std::make_shared<Anchor>()) {
+  anchor_->compactor = this;
+}
+
+AutoCompactor::~AutoCompactor() {
+  const MutexLock anchored(&anchor_->mutex);
+  anchor_->compactor = nullptr;
+}
+
+void AutoCompactor::Start() {
+  if (!keep_.enabled()) return;
+  started_ = next_compaction_ = loop_->Now();
+  notes_.push_back(store_.revision());
+  Schedule();
+}
+
+Duration AutoCompactor::Step() const {
+  if (keep_.revisions > 0) return kRevisionStep;
+  return std::min(keep_.period, kLongestInterval) / kNotesInInterval;
+}
+
+void AutoCompactor::Schedule() {
+  loop_->After(Step(), [anchor = anchor_] {
+    const MutexLock anchored(&anchor->mutex);
+    if (anchor->compactor != nullptr) anchor->compactor->Look();
+  });
+}
+
+void AutoCompactor::Look() {
+  if (keep_.revisions > 0) {
+    const Revision revision = store_.before != nullptr
+                                  ? store_.before(keep_.revisions)
+                                  : store_.revision() - keep_.revisions;
+    if (revision > Revision(0) && revision != last_) Compact(revision);
+  } else {
+    LookAtNotes();
+  }
+  Schedule();
+}
+
+void AutoCompactor::LookAtNotes() {
+  const Time now = loop_->Now();
+  if (now >= next_compaction_ && store_.leads()) {
+    const Revision noted =
+        now - started_ >= keep_.period ? notes_.front() : Revision();
+    const Revision oldest = std::max(noted, store_.aged());
+    if (oldest > last_) Compact(oldest);
+  }
+  notes_.push_back(store_.revision());
+  const auto most = static_cast<size_t>(keep_.period / Step()) + 1;
+  if (notes_.size() > most) notes_.pop_front();
+}
+
+void AutoCompactor::Compact(Revision revision) {
+  if (!store_.leads()) return;
+  const std::string what = keep_.revisions > 0 ? "auto revision compaction"
+                                               : "auto periodic compaction";
+  logger_->Info("starting " + what, {{"revision", revision.value()}});
+  store_.compact(revision, [this, revision, what](const Status& status) {
+    // The next leader repeats a compaction that an election has interrupted.
+    if (!status.ok() &&
+        (!store_.leads() || status.reason() == Reason::kStopped)) {
+      return;
+    }
+    if (!status.ok() && status.reason() != Reason::kCompacted) {
+      logger_->Warn("failed " + what + "; trying again",
+                    {{"revision", revision.value()}, {"error", status}});
+      return;
+    }
+    next_compaction_ = loop_->Now() + std::min(keep_.period, kLongestInterval);
+    last_ = revision;
+    logger_->Info("completed " + what, {{"revision", revision.value()}});
+  });
+}
+
+}  // namespace strata::server

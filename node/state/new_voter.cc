@@ -1,0 +1,28 @@
+#include "node/state/new_voter.h"
+
+#include "snapshot/go_json.h"
+
+namespace strata::server {
+namespace {
+
+constexpr char kField[] = "becomesVoter";
+
+}  // namespace
+
+// {"id":..,"peerURLs":[..],"isLearner":true,"becomesVoter":false}
+std::string EncodeNewMember(const snapshot::MemberRecord& member,
+                            bool among_ours) {
+  std::string json = snapshot::EncodeMemberJson(member);
+  if (!among_ours || member.becomes_voter) return json;
+  json.pop_back();
+  return json + ",\"" + kField + "\":false}";
+}
+
+bool IsAmongOurs(const raft::ConfChange& change) {
+  if (change.type != raft::ConfChangeType::kAddLearnerNode) return false;
+  const snapshot::ParsedJson json(change.context);
+  const snapshot::OrderedJson* const field = snapshot::FindField(*json, kField);
+  return field != nullptr && field->is_boolean();
+}
+
+}  // namespace strata::server

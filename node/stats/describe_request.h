@@ -1,0 +1,15 @@
+#pragma once
+
+#include <string>
+
+#include "node/proto/raft_internal.pb.h"
+#include "node/proto/rpc.pb.h"
+
+namespace strata::server {
+
+// Describes a request in one short log line, much as etcd prints it. Values are
+// shown only by their length.
+std::string DescribeRequest(const etcdserverpb::InternalRaftRequest& request);
+std::string DescribeRange(const etcdserverpb::RangeRequest& request);
+
+}  // namespace strata::server

@@ -1,0 +1,16 @@
+#pragma once
+
+#include <vector>
+
+#include "extras/archive/writer/service.h"
+#include "rpc/api/unary.h"
+#include "node/node.h"
+
+namespace strata::member {
+
+// Adds the archive's problems to the Status method, and the method that takes a
+// base. The pointers must outlive the methods.
+void AddArchiveMethods(archive::Service* service, server::Node* node,
+                       std::vector<rpc::UnaryMethod>* methods);
+
+}  // namespace strata::member

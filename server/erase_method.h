@@ -1,0 +1,17 @@
+#pragma once
+
+#include "extras/archive/writer/service.h"
+#include "rpc/api/unary.h"
+#include "node/node.h"
+#include "strata/archive_options.h"
+#include "strata/audit_options.h"
+
+namespace strata::member {
+
+// The method of rpc/api/erase_call.h. `node` and `archiver`, which may be null,
+// must outlive its calls.
+rpc::UnaryMethod EraseMethod(server::Node* node, archive::Service* archiver,
+                             const ArchiveOptions& archive,
+                             const AuditOptions& audit);
+
+}  // namespace strata::member
