@@ -18,12 +18,12 @@
 namespace strata {
 namespace {
 
-void Echo(const server::Credentials&, std::string_view request,
+void Echo(const node::Credentials&, std::string_view request,
           google::protobuf::Arena*, const rpc::Reply& reply) {
   reply(std::string(request));
 }
 
-void Discard(const server::Credentials&, std::string_view,
+void Discard(const node::Credentials&, std::string_view,
              google::protobuf::Arena*, const rpc::Reply& reply) {
   reply(std::string());
 }

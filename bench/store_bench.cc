@@ -150,7 +150,7 @@ void BM_GetReplaceable(benchmark::State& state) {
   bed.Flush();
   std::unique_ptr<engine::Store> store = std::move(bed.store);
   if (state.range(0) == 1) {
-    store = std::make_unique<server::ReplaceableStore>(std::move(store));
+    store = std::make_unique<node::ReplaceableStore>(std::move(store));
   }
   const std::string key = Key(777);
   for (auto _ : state) {
@@ -165,7 +165,7 @@ void BM_RevisionReplaceable(benchmark::State& state) {
   Bed bed(kMem);
   std::unique_ptr<engine::Store> store = std::move(bed.store);
   if (state.range(0) == 1) {
-    store = std::make_unique<server::ReplaceableStore>(std::move(store));
+    store = std::make_unique<node::ReplaceableStore>(std::move(store));
   }
   for (auto _ : state) benchmark::DoNotOptimize(store->revision());
   CHECK_OK(store->Close());

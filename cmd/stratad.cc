@@ -36,7 +36,7 @@ void RaiseFileLimit() {
 int Report(const strata::Status& status, const char* failure,
            strata::Logger* log) {
   // Removal is not a failure, so a supervisor must not restart the member.
-  if (strata::server::IsMemberRemoved(status)) {
+  if (strata::node::IsMemberRemoved(status)) {
     log->Warn(
         "the member has been permanently removed from the cluster; to add it "
         "again, remove its data directory first, run `stratactl member add`, "

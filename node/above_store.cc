@@ -4,7 +4,7 @@
 
 #include "node/common/layout.h"
 
-namespace strata::server {
+namespace strata::node {
 
 Status CheckNotAboveStore(Env* env, const std::string& directory) {
   const std::string own = JoinPath(directory, layout::kMember);
@@ -24,4 +24,4 @@ Status CheckNotAboveStore(Env* env, const std::string& directory) {
       own);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

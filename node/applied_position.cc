@@ -7,7 +7,7 @@
 #include "node/directory/repair_tables.h"
 #include "node/state/command.h"
 
-namespace strata::server {
+namespace strata::node {
 
 Status AppliedPosition::LoadHistory(const DataDir& dir) {
   if (!member_->history.enabled()) return Status::Ok();
@@ -103,4 +103,4 @@ void AppliedPosition::MendNowOrFail() {
   }
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -9,7 +9,7 @@
 #include "node/cluster/members/member_context.h"
 #include "node/state/applier.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Tracks the last applied log entry, repairs the database's tables to match it,
 // and notifies the snapshotter. Bound to the member's loop, or to the thread
@@ -76,4 +76,4 @@ class AppliedPosition {
   bool tables_mended_ = false;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -15,7 +15,7 @@
 
 // A writer that takes no time, and so outruns all work in the background unless
 // it is held back.
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 class BoundedSpaceTest : public testing::Test {
@@ -119,4 +119,4 @@ TEST_F(BoundedSpaceTest, ALowDiskDoesNotTakeASnapshotForEachShortSegment) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "node/common/errors.h"
 #include "node/cluster/members/leader_client.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr Duration kClockTick = std::chrono::milliseconds(500);
@@ -233,4 +233,4 @@ void ClockPoller::ReportSkew(Duration skew, bool decided) {
                      std::chrono::abs(skew)))}});
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

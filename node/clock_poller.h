@@ -14,7 +14,7 @@
 #include "node/cluster/members/member_context.h"
 #include "node/proposals.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Feeds a member's ClusterClock, in rounds: with the clocks of the other raft
 // members, or with that of a plug-in's log, which decides alone. It also warns
@@ -110,4 +110,4 @@ class ClockPoller {
   std::vector<Done> waiting_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

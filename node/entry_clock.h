@@ -6,7 +6,7 @@
 #include "base/loop.h"
 #include "engine/stamp.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Gives the wall-clock time to a caller that has just read the monotonic clock.
 // A second reading would slow every unsynced put, so the distance of the two
@@ -46,4 +46,4 @@ class EntryClock {
   int64_t wall_ = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

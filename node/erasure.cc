@@ -11,7 +11,7 @@
 #include "node/cluster/members/member_context.h"
 #include "node/leftovers.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // PushLog is repeated at this interval, because its entry may be lost, the
@@ -268,4 +268,4 @@ Status Erasure::Finish(const ArchiveOptions& archive) {
   return Status::Ok();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -13,7 +13,7 @@
 #include "strata/erase.h"
 #include "wal/wal.h"
 
-namespace strata::server {
+namespace strata::node {
 
 struct MemberContext;  // node/cluster/members/member_context.h
 class Snapshotter;     // node/directory/snapshotter.h
@@ -103,4 +103,4 @@ class Erasure {
   EraseResult result_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

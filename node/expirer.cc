@@ -9,7 +9,7 @@
 #include "node/common/errors.h"
 #include "node/clock_poller.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using engine::DeadlineTime;
@@ -461,4 +461,4 @@ void Expirer::Failed(const Status& error) {
   Schedule(kExpiryRetry);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

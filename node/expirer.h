@@ -27,7 +27,7 @@ namespace strata::engine {
 class Store;
 }
 
-namespace strata::server {
+namespace strata::node {
 
 class ClockPoller;   // node/clock_poller.h
 class ClusterClock;  // node/cluster/members/cluster_clock.h
@@ -187,4 +187,4 @@ class Expirer {
   Time oldest_since_ = {};
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -9,7 +9,7 @@
 #include "node/state/apply_hook.h"
 #include "node/state/entry_stamp.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 bool HasTtl(const etcdserverpb::TxnRequest& txn) {
@@ -169,4 +169,4 @@ void Expiry::AdmitCaughtUp(etcdserverpb::InternalRaftRequest* request,
   next(proposals_->replicator()->CheckSupport(Feature::kDeadlines));
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -12,7 +12,7 @@
 #include "node/expirer.h"
 #include "node/proposals.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // A member's part in puts with a TTL: connects its Expirer to its proposals,
 // and decides when a client's write may be proposed. Thread-safe.
@@ -62,4 +62,4 @@ class Expiry {
   Expirer expirer_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

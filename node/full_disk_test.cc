@@ -12,7 +12,7 @@
 #include "node/testing/sim_node.h"
 
 // A single member whose disk fills up.
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // A disk under a quota: it reports more free space than it grants.
@@ -232,4 +232,4 @@ TEST_F(FullDiskTest, WithPlentyOfSpaceThereIsNoReserveFile) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

@@ -15,7 +15,7 @@
 #include "node/limits/space/disk_space.h"
 #include "node/state/history_age.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr Duration kKeeperPeriod = std::chrono::seconds(1);
@@ -433,4 +433,4 @@ Status Keeper::AddCut(const engine::KeptState& kept,
   return Status::Ok();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -20,7 +20,7 @@ class PinnedReader;  // engine/store/pinned_reader.h
 class Store;         // engine/store/store.h
 }  // namespace strata::engine
 
-namespace strata::server {
+namespace strata::node {
 
 class Auth;           // node/auth/auth.h
 class DowntimeWatch;  // node/state/history_age.h
@@ -140,4 +140,4 @@ class Keeper {
   } disk_trims_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

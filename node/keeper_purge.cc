@@ -17,7 +17,7 @@
 #include "node/proposals.h"
 #include "node/limits/space/disk_space.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Well below the clients' default timeouts.
@@ -170,4 +170,4 @@ void Keeper::ProposePurges(const Job& job, Revision last_removed) {
   }
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 #include "engine/store/lease_table.h"
 #include "node/cluster/members/event_log.h"
 
-namespace strata::server {
+namespace strata::node {
 
 void LeaderDuties::LeaderChanged(const raft::SoftState& now) {
   LogLeaderChange(*member_, std::exchange(leader_, now.leader), now.leader,
@@ -37,4 +37,4 @@ void LeaderDuties::End() {
   lessor_->Demote();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "node/cluster/members/new_voters.h"
 #include "node/state/lessor.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Starts and stops the leader-only tasks: expiring leases, updating the cluster
 // version, and promoting new voters. Bound to the member's loop.
@@ -53,4 +53,4 @@ class LeaderDuties {
   bool keeps_leases_ = false;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -4,7 +4,7 @@
 
 #include "node/testing/fake_member.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 class LeaderDutiesTest : public testing::Test {
@@ -51,4 +51,4 @@ TEST_F(LeaderDutiesTest, TheyEndWithAnotherLeader) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

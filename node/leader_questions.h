@@ -16,7 +16,7 @@
 #include "node/cluster/members/consensus.h"
 #include "node/cluster/members/member_context.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Sends requests that only the leader can serve. While there is no leader, or
 // the target no longer leads, retries for as long as etcd lets a request take.
@@ -172,4 +172,4 @@ class LeaderQuestions {
   bool following_ GUARDED_BY(mutex_) = false;  // FollowLeader will be called
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -7,7 +7,7 @@
 
 #include "node/testing/fake_member.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using std::chrono::seconds;
@@ -77,4 +77,4 @@ TEST_F(LeaderQuestionsTest, AMemberThatStopsAnswers) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

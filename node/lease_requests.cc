@@ -9,7 +9,7 @@
 #include "engine/store/lease_table.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 
 void LeaseRequests::RenewLease(LeaseId id, RenewReply reply) {
   if (keeper() != nullptr) return keeper()->RenewLease(id, std::move(reply));
@@ -95,4 +95,4 @@ std::vector<LeaseId> LeaseRequests::Leases() const {
   return ids;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -15,7 +15,7 @@
 #include "node/replication/replicator.h"
 #include "node/state/lessor.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Serves the lease requests that bypass the log. Only the leader knows how much
 // time a lease has left, so other members forward them to it, unless the
@@ -53,4 +53,4 @@ class LeaseRequests {
   LeaderQuestions questions_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -10,7 +10,7 @@
 #include "node/common/layout.h"
 #include "wal/log_files.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 enum class Fate { kKeep, kRemove, kReport, kReportIncoming, kReportLogOrCopy };
@@ -210,4 +210,4 @@ StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
   return left;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -6,7 +6,7 @@
 #include "base/status.h"
 #include "node/common/options.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Whether the member keeps a log of its own, and whether the erasure has just
 // replaced all of its segments.
@@ -21,4 +21,4 @@ StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
                                                    const NodeDeps& world,
                                                    MemberLog log);
 
-}  // namespace strata::server
+}  // namespace strata::node

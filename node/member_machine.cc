@@ -19,7 +19,7 @@
 #include "node/state/quota.h"
 #include "node/stats/describe_request.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 std::vector<SlowLog::Step> StepsOf(const Proposal& proposal, Time applying,
@@ -430,4 +430,4 @@ void MemberMachine::MakeSnapshot(
   snapshot_maker_.Make(std::move(message), std::move(done));
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -30,7 +30,7 @@
 #include "node/state/entry_observer.h"
 #include "node/stats/slow_log.h"
 
-namespace strata::server {
+namespace strata::node {
 
 class Expirer;       // node/expirer.h
 class Keeper;        // node/keeper.h
@@ -175,4 +175,4 @@ class MemberMachine final : public raft::Machine {
   EntryClock clock_{loop_};    // for WriteNow
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

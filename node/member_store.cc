@@ -8,7 +8,7 @@
 #include "node/replication/log_before_store.h"
 #include "node/limits/space/disk_space.h"
 
-namespace strata::server {
+namespace strata::node {
 
 namespace {
 
@@ -86,4 +86,4 @@ StatusOr<MemberStore> OpenMemberStore(MemberContext* member, DataDir* dir) {
   return opened;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "node/cluster/members/member_context.h"
 #include "node/replaceable_store.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The options with which a member opens a store, at startup and after receiving
 // a snapshot. `member` outlives the store.
@@ -25,4 +25,4 @@ struct MemberStore {
 // Opens the store on the backend of `dir`, which it takes.
 StatusOr<MemberStore> OpenMemberStore(MemberContext* member, DataDir* dir);
 
-}  // namespace strata::server
+}  // namespace strata::node

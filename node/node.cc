@@ -17,7 +17,7 @@
 #include "node/state/convert.h"
 #include "node/state/entry_observer.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 Lessor::Checkpoint MakeCheckpointer(const NodeOptions& options,
@@ -453,4 +453,4 @@ Status NodeImpl::Stop() {
   return files != nullptr ? files->Check() : Status::Ok();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

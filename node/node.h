@@ -26,7 +26,7 @@
 #include "snapshot/snap_file.h"
 #include "strata/level.h"
 
-namespace strata::server {
+namespace strata::node {
 
 class CallerLedger;  // node/limits/callers/ledger.h
 class Erasure;       // node/erasure.h
@@ -226,4 +226,4 @@ class Node {
   virtual Status Stop() = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

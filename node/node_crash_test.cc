@@ -8,7 +8,7 @@
 #include "base/testing/fake_env.h"
 #include "node/testing/sim_node.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr size_t kMaskedThings = 3;     // every subset of these
@@ -143,4 +143,4 @@ TEST(NodeCrash, FindsAnAcknowledgementBeforeTheSync) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

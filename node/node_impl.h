@@ -34,7 +34,7 @@
 #include "node/state/lessor.h"
 #include "node/limits/tenants/tenants.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The Node: owns the parts of a member, opens and stops them, and forwards each
 // call to the part that serves it. The parts do the work and have the state:
@@ -233,4 +233,4 @@ class NodeImpl final : public Node {
   Wal* wal_ = nullptr;  // the replicator's; null if it has none
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

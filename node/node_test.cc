@@ -16,7 +16,7 @@
 #include "node/testing/sim_node.h"
 #include "wal/wal.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -563,4 +563,4 @@ TEST_F(NodeAlarmTest, TheQuotaRaisesTheAlarm) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 
 void OwnRequests::RevokeLease(LeaseId id, std::function<void(Status)> done) {
   const auto request = std::make_shared<etcdserverpb::InternalRaftRequest>();
@@ -51,4 +51,4 @@ void OwnRequests::RaiseCorrupt(MemberId member) {
   consensus_->ProposeOwn(request, Term(), [](const Status&) {});
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

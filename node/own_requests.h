@@ -10,7 +10,7 @@
 #include "node/state/alarms.h"
 #include "node/state/lessor.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The requests that a member makes without a client: it revokes expired leases,
 // checkpoints their remaining TTL, compacts, and reports damage. Any thread.
@@ -42,4 +42,4 @@ class OwnRequests {
   const Auth* const auth_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

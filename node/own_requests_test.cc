@@ -7,7 +7,7 @@
 
 #include "node/testing/fake_member.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 class OwnRequestsTest : public testing::Test {
@@ -45,4 +45,4 @@ TEST_F(OwnRequestsTest, TheLeaderCompacts) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

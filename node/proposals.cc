@@ -14,7 +14,7 @@
 #include "node/state/quota.h"
 #include "node/limits/tenants/stored_limits.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // An expiry names each key twice, so the longest keys would exceed the limit.
@@ -258,4 +258,4 @@ void Proposals::ProposeChange(raft::ConfChange change,
   replicator()->Propose(std::move(proposal));
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -24,7 +24,7 @@
 #include "node/state/log_place.h"
 #include "node/state/plain_write.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Every request enters the log through this class, which assigns its id and
 // passes it to the replicator. A request is refused if it is too large, if it
@@ -125,4 +125,4 @@ class Proposals final : public Consensus {
   std::atomic<Replicator*> replicator_{nullptr};
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

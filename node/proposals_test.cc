@@ -11,7 +11,7 @@
 #include "node/testing/fake_member.h"
 #include "node/testing/requests.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -153,4 +153,4 @@ TEST_F(SmallQuotaTest, WhatHasNoRoomRaisesTheAlarm) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

@@ -6,7 +6,7 @@
 #include "engine/store/store.h"
 #include "node/state/quota.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // A member's quota, and how much of it is left. A small value type, tied to one
 // store; any thread.
@@ -48,4 +48,4 @@ class QuotaRoom {
   const engine::Store* const store_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 #include "engine/store/lease_table.h"
 #include "engine/store/pinned_reader.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Pins a read result and its store. The store must outlive the pin, so it is
@@ -186,4 +186,4 @@ std::vector<engine::OldReader> ReplaceableStore::OldReaders(
   return get()->OldReaders(age);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

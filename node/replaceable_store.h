@@ -10,7 +10,7 @@
 #include "base/thread_annotations.h"
 #include "engine/store/store.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // A store whose whole content can be replaced by another member's snapshot
 // concurrently with calls: each call sees either the old content or the new. A
@@ -151,4 +151,4 @@ class ReplaceableStore : public engine::Store {
   Revision gone_before_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

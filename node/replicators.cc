@@ -24,7 +24,7 @@
 #include "node/replication/standby/standby_dir.h"
 #include "node/replication/standby/standby_replicator.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Extra time that every lease gets when its clock restarts, because its client
@@ -446,4 +446,4 @@ void Replicators::HandOver() {
   moved->get_future().wait_for(member_->options.election_timeout);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -22,7 +22,7 @@ namespace strata::raft {
 struct ReplicaOptions;  // raft/shell/replica_options.h
 }
 
-namespace strata::server {
+namespace strata::node {
 
 class LocalReplicator;    // node/replication/local_replicator.h
 class RaftReplicator;     // node/replication/raft_replicator.h
@@ -117,4 +117,4 @@ class Replicators {
   std::unique_ptr<StandbyReplicator> standby_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

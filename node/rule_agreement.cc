@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "engine/history/coding.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Members differ for a moment after every change.
@@ -61,4 +61,4 @@ std::optional<RuleAgreement::Digest> RuleAgreement::FindStale(
   return std::nullopt;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

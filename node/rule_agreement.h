@@ -7,7 +7,7 @@
 #include "engine/history/policy.h"
 #include "node/cluster/members/releases.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Finds a member that has missed a change of rules or a purge, because it ran
 // etcd or a Strata before 1.2. Each member that has had a rule or a purge polls
@@ -42,4 +42,4 @@ class RuleAgreement {
   Time due_ = {};
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -13,7 +13,7 @@
 #include "node/limits/tenants/tenants.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // How long the replaced store stays alive for callers that hold only a
@@ -106,4 +106,4 @@ Status SnapshotInstaller::Adopt(std::unique_ptr<engine::Store> store,
   return Status::Ok();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

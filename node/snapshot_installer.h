@@ -16,7 +16,7 @@
 #include "node/state/alarms.h"
 #include "node/state/compaction_waiters.h"
 
-namespace strata::server {
+namespace strata::node {
 
 class Tenants;  // node/limits/tenants/tenants.h
 
@@ -58,4 +58,4 @@ class SnapshotInstaller {
   const State state_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

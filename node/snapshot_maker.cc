@@ -9,7 +9,7 @@
 #include "node/directory/stored_cluster.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Returns the raft configuration stored in `image`.
@@ -84,4 +84,4 @@ StatusOr<raft::OutgoingSnapshot> SnapshotMaker::Complete(
   return outgoing;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

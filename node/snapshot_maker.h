@@ -10,7 +10,7 @@
 #include "node/cluster/members/consensus.h"
 #include "node/cluster/members/member_context.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Creates snapshots for members that are far behind: etcd's snapshot message,
 // and the database at the same entry. Bound to the member's loop.
@@ -36,4 +36,4 @@ class SnapshotMaker {
   engine::Store* const store_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -2,7 +2,7 @@
 
 #include "engine/backends/backend_dir.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Calls visit(name, stratad's flag, whether it is set) for each option of one
@@ -107,4 +107,4 @@ void WarnOfIgnoredOptions(const NodeOptions& options,
                  "applies only to a new store"}});
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

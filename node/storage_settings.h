@@ -7,7 +7,7 @@
 #include "engine/backend.h"
 #include "node/common/options.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Returns the size of the largest value that the member's index keeps a copy
 // of.
@@ -34,4 +34,4 @@ struct StorageSettings {
 void WarnOfIgnoredOptions(const NodeOptions& options,
                           const engine::BackendSizes& database, Logger* logger);
 
-}  // namespace strata::server
+}  // namespace strata::node

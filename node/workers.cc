@@ -8,7 +8,7 @@
 #include "node/cluster/members/leader_client.h"
 #include "node/state/history_age.h"
 
-namespace strata::server {
+namespace strata::node {
 
 void Workers::Start(LogIndex snapshot_index, AppliedPosition* applied) {
   const NodeOptions& options = member_->options;
@@ -89,4 +89,4 @@ void Workers::MakeChecker() {
                        MemberId wrong) { requests->RaiseCorrupt(wrong); }});
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -14,7 +14,7 @@
 #include "node/state/auto_compactor.h"
 #include "node/state/corruption_checker.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Owns the background workers: the snapshotter, the automatic compactor and,
 // with several members, the corruption checker. Each method is called once, by
@@ -78,4 +78,4 @@ class Workers {
   std::unique_ptr<CorruptionChecker> checker_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

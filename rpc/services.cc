@@ -15,7 +15,7 @@
 namespace strata::rpc {
 namespace {
 
-std::vector<UnaryMethod> Guarded(server::Node* node,
+std::vector<UnaryMethod> Guarded(node::Node* node,
                                  std::vector<UnaryMethod> methods) {
   for (UnaryMethod& method : methods) {
     method.through_log = DescribeMethod(method.path).Has(kThroughLog);
@@ -26,11 +26,11 @@ std::vector<UnaryMethod> Guarded(server::Node* node,
 
 }  // namespace
 
-std::shared_ptr<server::ReadPool> Services::NewReadPool(
+std::shared_ptr<node::ReadPool> Services::NewReadPool(
     const ServiceLoops& loops) {
   std::vector<Loop*> workers = loops.more_workers;
   workers.push_back(loops.worker);
-  return std::make_shared<server::ReadPool>(std::move(workers));
+  return std::make_shared<node::ReadPool>(std::move(workers));
 }
 
 std::vector<UnaryMethod> Services::Methods() {

@@ -37,7 +37,7 @@ struct ServiceLoops {
 // Owns all services; outlives the results of Methods().
 class Services {
  public:
-  Services(server::Node* node, const ServiceLoops& loops, KvOptions options,
+  Services(node::Node* node, const ServiceLoops& loops, KvOptions options,
            WatchServiceOptions watch_options = {},
            Logger* logger = Logger::Null(), bool linearizable_snapshots = false)
       : node_(node),
@@ -63,14 +63,14 @@ class Services {
   std::vector<UnaryMethod> OwnMethods();
 
  private:
-  static std::shared_ptr<server::ReadPool> NewReadPool(
+  static std::shared_ptr<node::ReadPool> NewReadPool(
       const ServiceLoops& loops);
 
-  server::Node* const node_;
+  node::Node* const node_;
   const ServiceLoops loops_;
   const bool linearizable_snapshots_;
   Logger* const logger_;
-  const std::shared_ptr<server::ReadPool> reads_;
+  const std::shared_ptr<node::ReadPool> reads_;
   KvService kv_;
   LeaseService lease_;
   MaintenanceService maintenance_;

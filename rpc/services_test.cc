@@ -91,7 +91,7 @@ class ServicesTest : public testing::Test {
   }
 
   std::unique_ptr<TestMember> member_;
-  server::Node* node_ = nullptr;
+  node::Node* node_ = nullptr;
   std::vector<UnaryMethod> methods_;
 };
 

@@ -9,11 +9,11 @@
 #include "base/wire.h"
 #include "node/common/base_call.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 // Returns encoded fields of StatusResponse.
-std::string ArchiveProblems(const server::ArchiveStats& stats) {
+std::string ArchiveProblems(const node::ArchiveStats& stats) {
   std::string fields;
   const auto add = [&fields](const std::string& text) {
     wire::AppendBytes(&fields, archive::kArchiveErrorField, ToUtf8(text));
@@ -35,7 +35,7 @@ std::string ArchiveProblems(const server::ArchiveStats& stats) {
 void AddArchiveProblems(const archive::Service* service,
                         rpc::UnaryMethod* status) {
   status->call = [service, call = std::move(status->call)](
-                     const server::Credentials& credentials,
+                     const node::Credentials& credentials,
                      std::string_view request, google::protobuf::Arena* arena,
                      rpc::Reply reply) {
     call(credentials, request, arena,
@@ -48,31 +48,31 @@ void AddArchiveProblems(const archive::Service* service,
 }
 
 StatusOr<std::string> ServeTakeBase(archive::Service* service,
-                                    server::Node* node,
-                                    const server::Credentials& credentials,
+                                    node::Node* node,
+                                    const node::Credentials& credentials,
                                     std::string_view bytes) {
   RETURN_IF_ERROR(node->auth()->CheckRoot(credentials));
-  ASSIGN_OR_RETURN(const auto request, server::BaseCall::Decode(bytes));
+  ASSIGN_OR_RETURN(const auto request, node::BaseCall::Decode(bytes));
   ASSIGN_OR_RETURN(const auto response, service->RequestBase(request.ticket));
   return response.Encode();
 }
 
 }  // namespace
 
-void AddArchiveMethods(archive::Service* service, server::Node* node,
+void AddArchiveMethods(archive::Service* service, node::Node* node,
                        std::vector<rpc::UnaryMethod>* methods) {
   for (rpc::UnaryMethod& method : *methods) {
     if (method.path == "/etcdserverpb.Maintenance/Status") {
       AddArchiveProblems(service, &method);
     }
   }
-  const auto call = [service, node](const server::Credentials& credentials,
+  const auto call = [service, node](const node::Credentials& credentials,
                                     std::string_view bytes,
                                     google::protobuf::Arena*,
                                     const rpc::Reply& reply) {
     reply(ServeTakeBase(service, node, credentials, bytes));
   };
-  methods->push_back({.path = server::kTakeBaseMethod, .call = call});
+  methods->push_back({.path = node::kTakeBaseMethod, .call = call});
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -6,11 +6,11 @@
 #include "rpc/api/unary.h"
 #include "node/node.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // Adds the archive's problems to the Status method, and the method that takes a
 // base. The pointers must outlive the methods.
-void AddArchiveMethods(archive::Service* service, server::Node* node,
+void AddArchiveMethods(archive::Service* service, node::Node* node,
                        std::vector<rpc::UnaryMethod>* methods);
 
-}  // namespace strata::member
+}  // namespace strata::server

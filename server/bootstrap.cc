@@ -9,13 +9,13 @@
 #include "rpc/discovery/srv_cluster.h"
 #include "node/directory/identity.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 // Timeout of one query to one DNS server.
 constexpr Duration kDnsTimeout = std::chrono::seconds(2);
 
-Status FindByDns(const BootstrapOptions& flags, server::NodeOptions* options,
+Status FindByDns(const BootstrapOptions& flags, node::NodeOptions* options,
                  Logger* logger) {
   ASSIGN_OR_RETURN(const auto dns,
                    discovery::Dns::New(flags.dns_servers, kDnsTimeout));
@@ -29,7 +29,7 @@ Status FindByDns(const BootstrapOptions& flags, server::NodeOptions* options,
            .advertise_peer_urls = options->initial_advertise_peer_urls},
           logger));
   ASSIGN_OR_RETURN(const auto members,
-                   server::ParseInitialCluster(options->initial_cluster,
+                   node::ParseInitialCluster(options->initial_cluster,
                                                options->initial_cluster_token));
   // Both sets of URLs lead to this member. Advertise those from DNS, because
   // the other members know no other name.
@@ -43,7 +43,7 @@ Status FindByDns(const BootstrapOptions& flags, server::NodeOptions* options,
 
 Status FindByDiscovery(const discovery::DiscoveryOptions& discovery,
                        const discovery::Pause& pause,
-                       server::NodeOptions* options, Logger* logger) {
+                       node::NodeOptions* options, Logger* logger) {
   std::vector<std::string> urls = options->initial_advertise_peer_urls;
   std::ranges::sort(urls);
   std::string self;
@@ -54,7 +54,7 @@ Status FindByDiscovery(const discovery::DiscoveryOptions& discovery,
                    discovery::Registry::Connect(Env::Posix(), discovery));
   auto cluster = discovery::JoinByDiscovery(
       registry.get(), discovery.token,
-      server::MakeMemberId(urls, discovery.token), self, pause, logger);
+      node::MakeMemberId(urls, discovery.token), self, pause, logger);
   if (!cluster.ok()) return cluster.status().WithContext("failed to join");
   logger->Info("discovery joined cluster successfully",
                {{"cluster", *cluster}});
@@ -66,7 +66,7 @@ Status FindByDiscovery(const discovery::DiscoveryOptions& discovery,
 }  // namespace
 
 Status FindCluster(const BootstrapOptions& flags, const discovery::Pause& pause,
-                   server::NodeOptions* options, Logger* logger) {
+                   node::NodeOptions* options, Logger* logger) {
   if (!flags.srv_domain.empty()) return FindByDns(flags, options, logger);
   if (!flags.by_discovery()) return Status::Ok();
   return FindByDiscovery(flags.discovery, pause, options, logger);
@@ -79,4 +79,4 @@ std::string PeerServerName(const BootstrapOptions& flags,
   return https && tls.trusted_ca_file.empty() ? flags.srv_domain : "";
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -8,13 +8,13 @@
 #include "rpc/net/tls.h"
 #include "node/node.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // Finds a new member's cluster as the flags direct, and stores the initial
 // cluster (with discovery, its token too) in `options`. Blocks until the other
 // members have registered; `pause` says when to give up.
 Status FindCluster(const BootstrapOptions& flags, const discovery::Pause& pause,
-                   server::NodeOptions* options, Logger* logger);
+                   node::NodeOptions* options, Logger* logger);
 
 // The name that other members' certificates must match. As in etcd, it is the
 // --discovery-srv domain while that cluster bootstraps, if the cluster uses
@@ -24,4 +24,4 @@ std::string PeerServerName(const BootstrapOptions& flags,
                            const std::string& initial_cluster,
                            const rpc::TlsOptions& tls);
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -34,7 +34,7 @@
 #include "rpc/monitor/rejoin_metrics.h"
 #include "node/common/errors.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 uint64_t FileLimit() {
@@ -174,12 +174,12 @@ std::vector<rpc::StreamMethod> ClientPorts::Streams() {
 
 Status ClientPorts::Start(const ServerOptions& options,
                           rpc::Listeners listeners) {
-  server::Node* const node = parts_.node;
+  node::Node* const node = parts_.node;
   const std::vector<rpc::UnaryMethod> methods = gate_.Wrap(Methods(options));
   const std::vector<rpc::StreamMethod> streams = gate_.Wrap(Streams());
   parts_.recorder->SetCalls(&calls_);
   rpc::GrpcServerOptions grpc = options.grpc;
-  grpc.budget = std::make_shared<server::Budget>(grpc.memory_bytes);
+  grpc.budget = std::make_shared<node::Budget>(grpc.memory_bytes);
   // We drop a leader as soon as its port refuses connections. etcd keeps it for
   // up to two election timeouts, so its clients do not notice the election.
   const auto has_leader = [node, peers = parts_.peers,
@@ -312,7 +312,7 @@ std::string ClientPorts::MetricsPage() {
          (parts_.extension == nullptr ? "" : parts_.extension->MetricsText()) +
          rpc::ArchiveMetricsText(parts_.archive != nullptr
                                      ? parts_.archive->Stats()
-                                     : server::ArchiveStats());
+                                     : node::ArchiveStats());
 }
 
 // This may still be called after Shutdown, because the checks of a health probe
@@ -345,4 +345,4 @@ void ClientPorts::Shutdown(Duration grace) {
   grpc_.reset();
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

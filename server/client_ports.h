@@ -34,7 +34,7 @@
 #include "node/node.h"
 #include "node/cluster/rejoin/progress.h"
 
-namespace strata::member {
+namespace strata::server {
 
 class LogOpener;
 
@@ -44,7 +44,7 @@ class ClientPorts {
  public:
   // Dependencies, which must all outlive the call of Shutdown.
   struct Parts {
-    server::Node* node = nullptr;
+    node::Node* node = nullptr;
     rpc::NodeLoops loops = {};
     rpc::Services* services = nullptr;
     Loop* timer = nullptr;         // timed calls, leader monitor
@@ -59,7 +59,7 @@ class ClientPorts {
     const rpc::TlsContext* peer_tls = nullptr;
     const rpc::CertificateMonitor* certificates = nullptr;
     Logger* logger = Logger::Null();
-    const server::rejoin::Progress* rejoin = nullptr;  // with --auto-rejoin
+    const node::rejoin::Progress* rejoin = nullptr;  // with --auto-rejoin
     archive::Service* archive = nullptr;               // null: none
     const ServerExtension* extension = nullptr;        // may be null
     const LogOpener* log_opener = nullptr;             // null: no shared log
@@ -115,4 +115,4 @@ class ClientPorts {
   std::unique_ptr<rpc::LeaderMonitor> monitor_;
 };
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -10,20 +10,20 @@
 #include "rpc/api/erase_call.h"
 #include "node/erasure.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 // The erasures of clients, by ticket. Thread-safe.
 class ClientErasures {
  public:
-  ClientErasures(server::Node* node, archive::Service* archiver,
+  ClientErasures(node::Node* node, archive::Service* archiver,
                  ArchiveOptions archive, AuditOptions audit)
       : node_(node),
         archiver_(archiver),
         archive_(std::move(archive)),
         audit_(std::move(audit)) {}
 
-  StatusOr<std::string> Serve(const server::Credentials& credentials,
+  StatusOr<std::string> Serve(const node::Credentials& credentials,
                               std::string_view request) {
     RETURN_IF_ERROR(node_->auth()->CheckRoot(credentials));
     ASSIGN_OR_RETURN(rpc::EraseCall call, rpc::EraseCall::Decode(request));
@@ -34,7 +34,7 @@ class ClientErasures {
     }
     const MutexLock lock(&mutex_);
     if (!running_.contains(call.ticket)) call.ticket = Begin();
-    server::Erasure* const erasure = running_.at(call.ticket).get();
+    node::Erasure* const erasure = running_.at(call.ticket).get();
     const StatusOr<bool> done = erasure->Poll(archive_);
     call.progress = erasure->progress();
     call.result.reset();
@@ -71,26 +71,26 @@ class ClientErasures {
     return result;
   }
 
-  server::Node* const node_;
+  node::Node* const node_;
   archive::Service* const archiver_;
   const ArchiveOptions archive_;
   const AuditOptions audit_;
 
   Mutex mutex_;
   uint64_t last_ticket_ GUARDED_BY(mutex_) = 0;
-  std::map<uint64_t, std::unique_ptr<server::Erasure>> running_
+  std::map<uint64_t, std::unique_ptr<node::Erasure>> running_
       GUARDED_BY(mutex_);
 };
 
 }  // namespace
 
-rpc::UnaryMethod EraseMethod(server::Node* node, archive::Service* archiver,
+rpc::UnaryMethod EraseMethod(node::Node* node, archive::Service* archiver,
                              const ArchiveOptions& archive,
                              const AuditOptions& audit) {
   // Shared, because the transports copy their methods.
   const auto erasures =
       std::make_shared<ClientErasures>(node, archiver, archive, audit);
-  const auto call = [erasures](const server::Credentials& credentials,
+  const auto call = [erasures](const node::Credentials& credentials,
                                std::string_view request,
                                google::protobuf::Arena*,
                                const rpc::Reply& reply) {
@@ -99,4 +99,4 @@ rpc::UnaryMethod EraseMethod(server::Node* node, archive::Service* archiver,
   return {.path = rpc::kEraseMethod, .call = call};
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -6,12 +6,12 @@
 #include "strata/archive_options.h"
 #include "strata/audit_options.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // The method of rpc/api/erase_call.h. `node` and `archiver`, which may be null,
 // must outlive its calls.
-rpc::UnaryMethod EraseMethod(server::Node* node, archive::Service* archiver,
+rpc::UnaryMethod EraseMethod(node::Node* node, archive::Service* archiver,
                              const ArchiveOptions& archive,
                              const AuditOptions& audit);
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -16,11 +16,11 @@
 #include "node/cluster/rejoin/record.h"
 #include "node/cluster/rejoin/recovery.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
-using FoundingAction = server::rejoin::Founding::Action;
-using server::StartPlan;
+using FoundingAction = node::rejoin::Founding::Action;
+using node::StartPlan;
 
 constexpr Duration kArchivePollPeriod = std::chrono::seconds(3);
 constexpr Duration kFirstDataPoll = std::chrono::milliseconds(20);
@@ -58,17 +58,17 @@ StatusOr<bool> WasRestoredBefore(const archive::Archive& archive,
 
 void LogClearedAlarms(const std::vector<std::string>& alarms, Logger* logger) {
   if (alarms.empty()) return;
-  logger->Warn(std::string(Trimmed(server::ClearedAlarmsNote(alarms))));
+  logger->Warn(std::string(Trimmed(node::ClearedAlarmsNote(alarms))));
 }
 
 // This member as a cluster of one, which its listed peers may join.
-StatusOr<server::RestoreOptions> SoleMember(Env* env,
-                                            const server::NodeOptions& node) {
-  server::rejoin::Orders orders;
-  ASSIGN_OR_RETURN(orders.invited, server::rejoin::ListedPeers(node));
+StatusOr<node::RestoreOptions> SoleMember(Env* env,
+                                            const node::NodeOptions& node) {
+  node::rejoin::Orders orders;
+  ASSIGN_OR_RETURN(orders.invited, node::rejoin::ListedPeers(node));
   std::vector<std::string> pairs = node.initial_advertise_peer_urls;
   for (std::string& url : pairs) url.insert(0, node.name + "=");
-  return server::RestoreOptions{
+  return node::RestoreOptions{
       .name = node.name,
       .data_dir = node.data_dir,
       .wal_dir = node.wal_dir,
@@ -88,10 +88,10 @@ StatusOr<server::RestoreOptions> SoleMember(Env* env,
 
 }  // namespace
 
-StatusOr<server::StartFacts::Flags> FirstDataFlags(
-    const ServerOptions& options, const server::NodeOptions& node) {
+StatusOr<node::StartFacts::Flags> FirstDataFlags(
+    const ServerOptions& options, const node::NodeOptions& node) {
   const ArchiveBootstrap bootstrap = options.archive_bootstrap;
-  server::StartFacts::Flags flags{
+  node::StartFacts::Flags flags{
       .name = node.name,
       .recover_from = options.recover_from,
       .archive =
@@ -101,7 +101,7 @@ StatusOr<server::StartFacts::Flags> FirstDataFlags(
       .restorer = node.name};
   // Other members start on their data whatever the list says.
   if (!flags.restore_archive && !flags.restore_flags) return flags;
-  ASSIGN_OR_RETURN(const auto peers, server::rejoin::ListedPeers(node));
+  ASSIGN_OR_RETURN(const auto peers, node::rejoin::ListedPeers(node));
   if (options.restore.to_time && options.restore.time_is_local &&
       std::ranges::any_of(
           peers, [&](const auto& peer) { return peer.name != node.name; })) {
@@ -119,7 +119,7 @@ FirstData::FirstData(ServerOptions options, Logger* logger)
     : options_(std::move(options)), logger_(logger) {}
 
 StatusOr<std::unique_ptr<FirstData>> FirstData::New(
-    ServerOptions options, const server::NodeOptions& node, Logger* logger) {
+    ServerOptions options, const node::NodeOptions& node, Logger* logger) {
   options.node = node;
   ASSIGN_OR_RETURN(const auto flags, FirstDataFlags(options, node));
   const ArchiveOptions own = options.archive;
@@ -210,15 +210,15 @@ Status FirstData::PrepareNow() {
 
 StatusOr<StartPlan> FirstData::Plan() {
   if (loop_->Now() >= inspect_at_) facts_.archive.reset();
-  StartPlan plan = server::DecideStart(facts_);
+  StartPlan plan = node::DecideStart(facts_);
   if (plan.cause != StartPlan::Cause::kNeedsArchive) return plan;
   ASSIGN_OR_RETURN(facts_.archive, InspectArchive());
   inspect_at_ = loop_->Now() + kArchivePollPeriod;
-  return server::DecideStart(facts_);
+  return node::DecideStart(facts_);
 }
 
-StatusOr<server::StartFacts::Archive> FirstData::InspectArchive() const {
-  using Found = server::StartFacts::Archive;
+StatusOr<node::StartFacts::Archive> FirstData::InspectArchive() const {
+  using Found = node::StartFacts::Archive;
   const StatusOr<bool> has_data = own_->archive.HasData();
   if (has_data.status().code() == Code::kCanceled) {
     return Found{
@@ -249,7 +249,7 @@ Status FirstData::Restore(StartPlan::Cause cause) const {
           : options_.restore;
   const std::string from = source.snapshot + source.archive;
   logger_->Info("the cluster has no data; restoring", {{"from", from}});
-  ASSIGN_OR_RETURN(const server::RestoreOptions member,
+  ASSIGN_OR_RETURN(const node::RestoreOptions member,
                    SoleMember(options_.env, options_.node));
   const Status restored = source.archive.empty()
                               ? RestoreSnapshot(member)
@@ -264,7 +264,7 @@ Status FirstData::Restore(StartPlan::Cause cause) const {
            : ""));
 }
 
-Status FirstData::RestoreSnapshot(server::RestoreOptions member) const {
+Status FirstData::RestoreSnapshot(node::RestoreOptions member) const {
   const RestoreSource& source = options_.restore;
   member.snapshot = source.snapshot;
   member.skip_hash_check = source.skip_hash_check;
@@ -274,15 +274,15 @@ Status FirstData::RestoreSnapshot(server::RestoreOptions member) const {
   RETURN_IF_ERROR(own.PrepareRestore(&member, [this](const auto& /*progress*/) {
     return canceled_ ? Status(Code::kCanceled, "stopped") : Status::Ok();
   }));
-  ASSIGN_OR_RETURN(const server::RestoredMember made,
-                   server::RestoreSnapshot(options_.env, member, logger_));
+  ASSIGN_OR_RETURN(const node::RestoredMember made,
+                   node::RestoreSnapshot(options_.env, member, logger_));
   LogClearedAlarms(made.cleared_alarms, logger_);
   logger_->Info("restored the snapshot", {{"revision", made.revision.value()}});
   return Status::Ok();
 }
 
 Status FirstData::RestoreArchive(const RestoreSource& source,
-                                 const server::RestoreOptions& member) const {
+                                 const node::RestoreOptions& member) const {
   const archive::Archive& from =
       (source.archive == options_.archive.url ? own_ : given_)->archive;
   const int64_t now = loop_->WallNow();
@@ -323,4 +323,4 @@ Status FirstData::RestoreArchive(const RestoreSource& source,
   return Status::Ok();
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -15,24 +15,24 @@
 #include "node/directory/start_plan.h"
 #include "node/cluster/rejoin/founding.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // The flags that decide a new cluster's first data, for a member whose `node`
 // replaces options.node.
-StatusOr<server::StartFacts::Flags> FirstDataFlags(
-    const ServerOptions& options, const server::NodeOptions& node);
+StatusOr<node::StartFacts::Flags> FirstDataFlags(
+    const ServerOptions& options, const node::NodeOptions& node);
 
-// Gives a new cluster the initial data that server::DecideStart chooses, on a
+// Gives a new cluster the initial data that node::DecideStart chooses, on a
 // thread of its own: from its own archive, from the --restore-* flags, or none.
 // A restore makes a cluster of one, which the others join.
 class FirstData {
  public:
-  using Founding = server::rejoin::Founding;
+  using Founding = node::rejoin::Founding;
 
   // Returns null if the options cannot keep a cluster from starting empty.
   // `node` replaces options.node. Contacts no server.
   static StatusOr<std::unique_ptr<FirstData>> New(
-      ServerOptions options, const server::NodeOptions& node, Logger* logger);
+      ServerOptions options, const node::NodeOptions& node, Logger* logger);
   ~FirstData();  // cancels a restore
 
   // For --auto-rejoin. Any thread.
@@ -51,12 +51,12 @@ class FirstData {
   // The rest runs on loop_.
   StatusOr<Founding> CheckNow();
   Status PrepareNow();
-  StatusOr<server::StartPlan> Plan();
-  StatusOr<server::StartFacts::Archive> InspectArchive() const;
-  Status Restore(server::StartPlan::Cause cause) const;
-  Status RestoreSnapshot(server::RestoreOptions member) const;
+  StatusOr<node::StartPlan> Plan();
+  StatusOr<node::StartFacts::Archive> InspectArchive() const;
+  Status Restore(node::StartPlan::Cause cause) const;
+  Status RestoreSnapshot(node::RestoreOptions member) const;
   Status RestoreArchive(const RestoreSource& source,
-                        const server::RestoreOptions& member) const;
+                        const node::RestoreOptions& member) const;
 
   const ServerOptions options_;
   Logger* const logger_;
@@ -65,11 +65,11 @@ class FirstData {
   std::optional<archive::OpenedArchive> given_;  // --restore-archive
   ArchiveOptions archive_;  // with --archive-url, even if options_ ignores it
   // Bound to loop_.
-  server::StartFacts facts_;
+  node::StartFacts facts_;
   std::function<bool()> peer_runs_;
   Time inspect_at_ = {};  // facts_.archive is outdated from then on
-  std::optional<server::StartPlan::Cause> chosen_;  // the next check restores
+  std::optional<node::StartPlan::Cause> chosen_;  // the next check restores
   const std::unique_ptr<Loop> loop_ = NewThreadedLoop("first-data");
 };
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -12,7 +12,7 @@
 #include "node/common/log_services.h"
 #include "strata/replication.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 constexpr Duration kOpenPoll = std::chrono::milliseconds(10);
@@ -42,11 +42,11 @@ Status ExplainClusterDirectory(const Status& failure) {
 // A database that was recreated empty would look like a store whose keys were
 // all deleted.
 Status CheckStoreIsNotLost(const ServerOptions& options,
-                           const server::NodeOptions& node,
-                           const server::NodeDeps& world) {
+                           const node::NodeOptions& node,
+                           const node::NodeDeps& world) {
   if (options.archive.url.empty() ||
       options.archive_bootstrap == ArchiveBootstrap::kIgnore ||
-      world.env->Exists(server::DataPaths(node).database)) {
+      world.env->Exists(node::DataPaths(node).database)) {
     return Status::Ok();
   }
   ASSIGN_OR_RETURN(uint64_t last, world.replication->LastIndex());
@@ -69,8 +69,8 @@ Status CheckStoreIsNotLost(const ServerOptions& options,
 
 }  // namespace
 
-LogOpener::Opened LogOpener::Open(server::NodeOptions node,
-                                  const server::NodeDeps& world,
+LogOpener::Opened LogOpener::Open(node::NodeOptions node,
+                                  const node::NodeDeps& world,
                                   rpc::Listeners* listeners) {
   node.announce = true;
   thread_ = NewThreadedLoop("open");
@@ -97,8 +97,8 @@ LogOpener::Opened LogOpener::Open(server::NodeOptions node,
 }
 
 // A failed open may have stopped its plug-in, so each gets a new one.
-LogOpener::Opened LogOpener::OpenOnce(const server::NodeOptions& node,
-                                      server::NodeDeps world) {
+LogOpener::Opened LogOpener::OpenOnce(const node::NodeOptions& node,
+                                      node::NodeDeps world) {
   plugin_ = options_->replication();
   world.replication = plugin_.get();
   const auto promise = std::make_shared<std::promise<Opened>>();
@@ -122,8 +122,8 @@ LogOpener::Opened LogOpener::OpenOnce(const server::NodeOptions& node,
   return result.get();
 }
 
-LogOpener::Opened LogOpener::Attempt(const server::NodeOptions& node,
-                                     const server::NodeDeps& world,
+LogOpener::Opened LogOpener::Attempt(const node::NodeOptions& node,
+                                     const node::NodeDeps& world,
                                      bool again) {
   // Not the first time, because a directory with a copy opens without the log.
   if (again) {
@@ -131,7 +131,7 @@ LogOpener::Opened LogOpener::Attempt(const server::NodeOptions& node,
     responded_ = thread_->Now();
   }
   RETURN_IF_ERROR(CheckStoreIsNotLost(*options_, node, world));
-  return server::Node::Open(node, world);
+  return node::Node::Open(node, world);
 }
 
 Status LogOpener::Pause(Duration duration) {
@@ -160,10 +160,10 @@ Status LogOpener::ServeWaitingPorts() {
 }
 
 std::string LogOpener::MetricsText(const LogOpener* opener) {
-  const auto* const services = dynamic_cast<const server::LogServices*>(
+  const auto* const services = dynamic_cast<const node::LogServices*>(
       opener == nullptr ? nullptr : opener->plugin_.get());
   const auto usage =
-      services == nullptr ? server::LogServices::Usage() : services->usage();
+      services == nullptr ? node::LogServices::Usage() : services->usage();
   rpc::Families out;
   out.Gauge("strata_replication_log_bytes",
             "Size of the log's table in PostgreSQL, with its dead rows.",
@@ -199,4 +199,4 @@ void LogOpener::Report(const Status& failure) {
                         {{"error", failure}});
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

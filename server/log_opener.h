@@ -16,7 +16,7 @@
 #include "rpc/net/tls.h"
 #include "node/node.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // Opens the node of a server with ServerOptions::replication. A new directory
 // needs the log, so this retries while the log is unreachable or refuses the
@@ -33,19 +33,19 @@ class LogOpener {
 
   // Blocks; Canceled if ServerHooks::pause gives up. `listeners` are the bound
   // client ports, which may be replaced.
-  StatusOr<std::unique_ptr<server::Node>> Open(server::NodeOptions node,
-                                               const server::NodeDeps& world,
+  StatusOr<std::unique_ptr<node::Node>> Open(node::NodeOptions node,
+                                               const node::NodeDeps& world,
                                                rpc::Listeners* listeners);
 
   // The log's metrics, which are 0 if `opener` is null. Any thread, after Open.
   static std::string MetricsText(const LogOpener* opener);
 
  private:
-  using Opened = StatusOr<std::unique_ptr<server::Node>>;
+  using Opened = StatusOr<std::unique_ptr<node::Node>>;
 
-  Opened OpenOnce(const server::NodeOptions& node, server::NodeDeps world);
+  Opened OpenOnce(const node::NodeOptions& node, node::NodeDeps world);
   // On thread_. `again`: an earlier attempt has failed.
-  Opened Attempt(const server::NodeOptions& node, const server::NodeDeps& world,
+  Opened Attempt(const node::NodeOptions& node, const node::NodeDeps& world,
                  bool again);
   // Like ServerHooks::pause; serves the ports once the start has taken long.
   Status Pause(Duration duration);
@@ -74,4 +74,4 @@ class LogOpener {
   std::optional<WaitingPorts> ports_;
 };
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -13,12 +13,12 @@
 #include "node/common/errors.h"
 #include "node/cluster/rejoin/rejoin.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 using rpc::peer::Mismatch;
-using server::rejoin::RecoverRequest;
-using server::rejoin::Survivor;
+using node::rejoin::RecoverRequest;
+using node::rejoin::Survivor;
 
 // In election timeouts: an ordinary election or start is shorter.
 constexpr int kLostQuorumTimeouts = 4;
@@ -39,9 +39,9 @@ std::string MismatchText(Mismatch mismatch) {
 }
 
 Isolation FindIsolation(const QuorumDeps& deps) {
-  const server::Node& node = *deps.node;
+  const node::Node& node = *deps.node;
   if (node.replication().leader != MemberId() || !HasCopy(node)) return {};
-  server::PeerReport report = node.peer_report();
+  node::PeerReport report = node.peer_report();
   // These are refused before the members have greeted each other.
   for (const rpc::peer::PeerStats& peer : deps.peers()) {
     if (peer.mismatch != Mismatch::kNone)
@@ -75,7 +75,7 @@ Isolation FindIsolation(const QuorumDeps& deps) {
                   std::to_string(voters - missing.size()) + " of " +
                   std::to_string(voters) + " voters, and not " +
                   JoinCommas(missing) + ". " +
-                  server::rejoin::kLostQuorumAdvice};
+                  node::rejoin::kLostQuorumAdvice};
 }
 
 void CheckQuorumLater(const QuorumDeps& deps, Loop* loop, Time warn_at) {
@@ -89,8 +89,8 @@ void CheckQuorumLater(const QuorumDeps& deps, Loop* loop, Time warn_at) {
 }
 
 Survivor DescribeSurvivor(const QuorumDeps& deps) {
-  server::Node& node = *deps.node;
-  const server::ReplicatorStatus status = node.replication();
+  node::Node& node = *deps.node;
+  const node::ReplicatorStatus status = node.replication();
   const Isolation isolation = FindIsolation(deps);
   Survivor survivor{
       .name = deps.options->node.name,
@@ -107,7 +107,7 @@ Survivor DescribeSurvivor(const QuorumDeps& deps) {
       .auto_rejoin = deps.options->node.auto_rejoin};
   survivor.keeps_history = true;
   survivor.peer_urls = deps.options->node.initial_advertise_peer_urls;
-  survivor.data = server::rejoin::DescribeData(node);
+  survivor.data = node::rejoin::DescribeData(node);
   survivor.recovery_id = deps.options->recovery_id;
   if (deps.archived != nullptr) {
     const StatusOr<Revision> archived = deps.archived();
@@ -126,7 +126,7 @@ Survivor DescribeSurvivor(const QuorumDeps& deps) {
 
 StatusOr<std::string> ServeRecover(const QuorumDeps& deps,
                                    const RecoverRequest& request,
-                                   const StatusOr<server::Access>& access) {
+                                   const StatusOr<node::Access>& access) {
   RETURN_IF_ERROR(access.status());
   RETURN_IF_ERROR(request.id.empty() ? access->CheckUser()
                                      : access->CheckRoot());
@@ -149,9 +149,9 @@ StatusOr<std::string> ServeRecover(const QuorumDeps& deps,
 
 void ServeWithPassword(const QuorumDeps& deps, const RecoverRequest& request,
                        std::string* verified_user, rpc::Reply reply) {
-  server::Auth* const auth = deps.node->auth();
+  node::Auth* const auth = deps.node->auth();
   const auto kept = auth->store().PasswordOf(request.user);
-  const server::Caller caller{.user = request.user,
+  const node::Caller caller{.user = request.user,
                               .revision = kept.ok() ? kept->revision : 0};
   auth->logins()->Check(
       request.user, request.password, kept.ok() ? kept->hash : "",
@@ -177,19 +177,19 @@ void WatchQuorum(const QuorumDeps& deps, Loop* loop) {
 }
 
 rpc::UnaryMethod RecoverMethod(const QuorumDeps& deps) {
-  const auto call = [deps](const server::Credentials& credentials,
+  const auto call = [deps](const node::Credentials& credentials,
                            std::string_view bytes, google::protobuf::Arena*,
                            rpc::Reply reply) {
-    const auto request = server::rejoin::DecodeRecoverRequest(bytes);
+    const auto request = node::rejoin::DecodeRecoverRequest(bytes);
     if (!request.ok()) return reply(request.status());
-    const server::Auth* const auth = deps.node->auth();
+    const node::Auth* const auth = deps.node->auth();
     if (auth->store().enabled() && !request->user.empty()) {
       return ServeWithPassword(deps, *request, credentials.verified_user,
                                std::move(reply));
     }
     reply(ServeRecover(deps, *request, auth->AccessOf(credentials)));
   };
-  return {.path = server::rejoin::kRecoverMethod, .call = call};
+  return {.path = node::rejoin::kRecoverMethod, .call = call};
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

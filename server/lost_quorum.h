@@ -15,12 +15,12 @@
 
 // Handles a lost quorum in a running member: logs how to recover, and serves
 // `stratactl cluster recover`.
-namespace strata::member {
+namespace strata::server {
 
 // The pointers outlive the calls, the login threads and the loop that use them.
 struct QuorumDeps {
   const ServerOptions* options = nullptr;
-  server::Node* node = nullptr;
+  node::Node* node = nullptr;
   const raft::Transport* transport = nullptr;
   Logger* logger = nullptr;
   // Restarts the member with other options. Must not block.
@@ -35,4 +35,4 @@ void WatchQuorum(const QuorumDeps& deps, Loop* loop);
 
 rpc::UnaryMethod RecoverMethod(const QuorumDeps& deps);
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -5,7 +5,7 @@
 #include "base/memory.h"
 #include "base/posix/cpu_quota.h"
 
-namespace strata::member {
+namespace strata::server {
 
 std::vector<ListenUrl> AllClientUrls(const ServerOptions& options) {
   std::vector<ListenUrl> urls = options.client_urls;
@@ -19,7 +19,7 @@ void FitToMachine(ServerOptions* options) {
   options->grpc.threads = std::max(1, UsableCores() / 2);
   const uint64_t memory = AvailableMemoryBytes();
   options->grpc.memory_bytes = memory / 4;
-  if (server::NodeOptions& node = options->node; memory > 0) {  // 0: unknown
+  if (node::NodeOptions& node = options->node; memory > 0) {  // 0: unknown
     node.max_memtable_bytes = std::min(node.max_memtable_bytes, memory / 8);
     // A start reads the log since the last snapshot, through the page cache.
     node.snapshot_bytes = std::min(node.snapshot_bytes, memory / 4);
@@ -33,11 +33,11 @@ void FitToMachine(ServerOptions* options) {
   options->node.index_file.rebuild_wait_bytes = 64 << 20;
 }
 
-int64_t MinLeaseTtlSeconds(const server::NodeOptions& node) {
+int64_t MinLeaseTtlSeconds(const node::NodeOptions& node) {
   const int64_t ticks = node.election_timeout / node.heartbeat_interval;
   return std::chrono::ceil<std::chrono::seconds>(3 * ticks / 2 *
                                                  node.heartbeat_interval)
       .count();
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

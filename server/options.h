@@ -20,7 +20,7 @@
 #include "strata/archive_options.h"
 #include "strata/audit_options.h"
 
-namespace strata::member {
+namespace strata::server {
 
 struct HttpOptions {
   bool gateway = true;  // the JSON API and the console
@@ -74,7 +74,7 @@ struct RestoreSource {
 
 // The configuration of a Server, from stratad's flags or from MemberOptions.
 struct ServerOptions {
-  server::NodeOptions node;
+  node::NodeOptions node;
   Env* env = Env::Posix();  // of the data directory
   rpc::KvOptions kv;
   rpc::GrpcServerOptions grpc;
@@ -123,6 +123,6 @@ void FitToMachine(ServerOptions* options);
 
 // One and a half election timeouts. As in etcd, rounded to whole ticks and then
 // to whole seconds.
-int64_t MinLeaseTtlSeconds(const server::NodeOptions& node);
+int64_t MinLeaseTtlSeconds(const node::NodeOptions& node);
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -11,11 +11,11 @@
 #include "node/cluster/rejoin/record.h"
 #include "node/cluster/rejoin/recovery.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
-using server::rejoin::Orders;
-using server::rejoin::ReadOrders;
+using node::rejoin::Orders;
+using node::rejoin::ReadOrders;
 
 constexpr size_t kMaxRecoveryIdBytes = 64;
 constexpr size_t kMaxRecoveryIds = 100;
@@ -55,7 +55,7 @@ Status CheckRestoreSource(const RestoreSource& source) {
 }
 
 Status CheckRecoverFrom(const ServerOptions& options) {
-  const server::NodeOptions& node = options.node;
+  const node::NodeOptions& node = options.node;
   if (options.recover_from.empty() || !IsRecoveryId(options.recovery_id)) {
     return InvalidArgumentError(
         "--recover-from and --recovery-id require each other; the ID is up to "
@@ -74,16 +74,16 @@ Status CheckRecoverFrom(const ServerOptions& options) {
 
 // Only for an id that has yet to act: the list may change afterwards.
 Status CheckListed(const ServerOptions& options) {
-  const server::NodeOptions& node = options.node;
+  const node::NodeOptions& node = options.node;
   ASSIGN_OR_RETURN(const auto listed,
-                   server::ParseInitialCluster(node.initial_cluster,
+                   node::ParseInitialCluster(node.initial_cluster,
                                                node.initial_cluster_token));
   if (std::ranges::count(listed, options.recover_from,
                          &snapshot::MemberRecord::name) == 0) {
     return InvalidArgumentError("--recover-from names " + options.recover_from +
                                 ", which is not in --initial-cluster");
   }
-  return server::FindLocalMember(listed, node.name,
+  return node::FindLocalMember(listed, node.name,
                                  node.initial_advertise_peer_urls)
       .status();
 }
@@ -107,7 +107,7 @@ Status CheckRecoveryOptions(const ServerOptions& options) {
         "--archive-bootstrap=restore requires --archive-url");
   }
   if (!restores_own && !options.restore.any()) return Status::Ok();
-  ASSIGN_OR_RETURN(const auto peers, server::rejoin::ListedPeers(options.node));
+  ASSIGN_OR_RETURN(const auto peers, node::rejoin::ListedPeers(options.node));
   if (options.node.auto_rejoin || (peers.empty() && !options.bootstrap.any())) {
     return Status::Ok();
   }
@@ -132,14 +132,14 @@ StatusOr<NewOrders> FindNewOrders(const ServerOptions& options,
   const NewOrders found{.force = force && !orders.force_flag_used,
                         .recover = HasNewId(options, orders)};
   if (found.recover &&
-      options.env->Exists(server::DataPaths(options.node).wal)) {
+      options.env->Exists(node::DataPaths(options.node).wal)) {
     RETURN_IF_ERROR(CheckListed(options));
   }
   return found;
 }
 
 Status NoteOrders(const ServerOptions& options,
-                  const server::NodeOptions& opened) {
+                  const node::NodeOptions& opened) {
   const bool force = options.node.force_new_cluster;
   const bool ordered = force || !options.recovery_id.empty();
   const StatusOr<Orders> old = ReadOrders(options.env, options.node.data_dir);
@@ -153,7 +153,7 @@ Status NoteOrders(const ServerOptions& options,
     ids.push_back(options.recovery_id);
   }
   if (opened.recovering) {
-    ASSIGN_OR_RETURN(orders.invited, server::rejoin::ListedPeers(opened));
+    ASSIGN_OR_RETURN(orders.invited, node::rejoin::ListedPeers(opened));
   }
   if (orders == *old) return Status::Ok();
   // Without an order, a full disk must not keep the member from starting.
@@ -168,8 +168,8 @@ bool AwaitsPeers(const ServerOptions& options) {
 }
 
 StatusOr<ServerOptions> WithOrder(ServerOptions options,
-                                  const server::rejoin::RecoverRequest& order) {
-  server::NodeOptions& node = options.node;
+                                  const node::rejoin::RecoverRequest& order) {
+  node::NodeOptions& node = options.node;
   options.recover_from = order.from;
   options.recovery_id = order.id;
   // The command has compared the logs, and the operator has confirmed it.
@@ -180,7 +180,7 @@ StatusOr<ServerOptions> WithOrder(ServerOptions options,
   node.force_new_cluster = false;
   node.initial_cluster = order.initial_cluster;
   node.initial_cluster_token = order.token;
-  ASSIGN_OR_RETURN(const auto listed, server::ParseInitialCluster(
+  ASSIGN_OR_RETURN(const auto listed, node::ParseInitialCluster(
                                           order.initial_cluster, order.token));
   for (const snapshot::MemberRecord& member : listed) {
     if (member.name == node.name)
@@ -191,4 +191,4 @@ StatusOr<ServerOptions> WithOrder(ServerOptions options,
   return options;
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -19,7 +19,7 @@
 #include "engine/store/restore.h"
 #include "node/cluster/lineage/history.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 constexpr Duration kCatalogPatience = std::chrono::seconds(10);
@@ -36,14 +36,14 @@ StatusOr<SnapshotFacts> ReadSnapshotFacts(Env* env, const std::string& path) {
   ASSIGN_OR_RETURN(const auto file,
                    engine::btree::PinnedBackend::Open(env, path));
   ASSIGN_OR_RETURN(const auto view, file->NewView());
-  ASSIGN_OR_RETURN(const Revision newest, server::NewestRevision(*view));
+  ASSIGN_OR_RETURN(const Revision newest, node::NewestRevision(*view));
   ASSIGN_OR_RETURN(
       const Revision compacted,
       engine::ReadCompaction(*view, engine::meta::kScheduledCompact));
   ASSIGN_OR_RETURN(const auto plan, engine::keep::ReadPlan(*view));
   ASSIGN_OR_RETURN(const auto record,
                    view->Get(Table::kMeta, engine::meta::kHistory));
-  const auto history = server::DecodeHistory(record.value_or(""));
+  const auto history = node::DecodeHistory(record.value_or(""));
   ASSIGN_OR_RETURN(const auto auth, view->Get(Table::kAuth, "authEnabled"));
   return SnapshotFacts{.revision = std::max(newest, compacted),
                        .lineage = history ? history->lineage.id : 0,
@@ -126,7 +126,7 @@ Status OwnArchive::ReadCatalog(const ArchiveOptions& options) {
 }
 
 Status OwnArchive::PrepareRestore(
-    server::RestoreOptions* restore,
+    node::RestoreOptions* restore,
     std::function<Status(const archive::Progress&)> progress) const {
   if (catalog_.timelines.empty()) return Status::Ok();
   // The restore has better words for a file that is missing or damaged.
@@ -134,7 +134,7 @@ Status OwnArchive::PrepareRestore(
   if (!snapshot.ok()) return Status::Ok();
   if (!restore->keep_revision && restore->new_revision == Revision()) {
     restore->new_revision =
-        server::RevisionBeyond(std::max(snapshot->revision, HighestRevision()));
+        node::RevisionBeyond(std::max(snapshot->revision, HighestRevision()));
   }
   const archive::TimelineInfo* const timeline =
       NewestDescendant(catalog_, snapshot->lineage);
@@ -155,4 +155,4 @@ Status OwnArchive::PrepareRestore(
   return Status::Ok();
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

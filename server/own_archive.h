@@ -14,7 +14,7 @@
 #include "node/directory/restore.h"
 #include "strata/archive_options.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // What a member's archive knows of the time after the data from which the
 // member is about to continue. An outage of the archive must block neither a
@@ -33,7 +33,7 @@ class OwnArchive {
   // keys, or turned authentication on. To find that out, it replays the end of
   // the archive inside the data directory.
   Status PrepareRestore(
-      server::RestoreOptions* restore,
+      node::RestoreOptions* restore,
       std::function<Status(const archive::Progress&)> progress) const;
 
  private:
@@ -46,4 +46,4 @@ class OwnArchive {
   archive::Catalog catalog_;
 };
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -17,7 +17,7 @@
 #include "wal/reader.h"
 #include "wal/wal.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 // A member that reads nothing for this long is disconnected, and dials again.
@@ -46,9 +46,9 @@ bool KnowsNothing(Env* env, const std::string& directory) {
 // the same addresses. A joining member uses the URLs that it was added with,
 // whatever --initial-advertise-peer-urls says.
 Status UseListedUrls(const discovery::Pause& pause, bool join_existing,
-                     server::NodeOptions* options) {
+                     node::NodeOptions* options) {
   ASSIGN_OR_RETURN(const auto members,
-                   server::ParseInitialCluster(options->initial_cluster,
+                   node::ParseInitialCluster(options->initial_cluster,
                                                options->initial_cluster_token));
   rpc::peer::Names names(pause);
   std::vector<std::string>* const advertised =
@@ -64,13 +64,13 @@ Status UseListedUrls(const discovery::Pause& pause, bool join_existing,
 
 // Fills in the cluster's membership, for a member that has no directory yet.
 Status Join(rpc::HttpClient* client, const discovery::Pause& pause,
-            bool join_existing, server::NodeOptions* options, Logger* logger) {
+            bool join_existing, node::NodeOptions* options, Logger* logger) {
   if (options->initial_cluster.empty()) return Status::Ok();
   ASSIGN_OR_RETURN(auto members,
-                   server::ParseInitialCluster(options->initial_cluster,
+                   node::ParseInitialCluster(options->initial_cluster,
                                                options->initial_cluster_token));
   rpc::peer::Names names(pause);
-  RETURN_IF_ERROR(server::FindLocalMember(members, options->name,
+  RETURN_IF_ERROR(node::FindLocalMember(members, options->name,
                                           options->initial_advertise_peer_urls)
                       .status());
   const rpc::peer::JoinRequest request = {.name = options->name,
@@ -91,12 +91,12 @@ Status Join(rpc::HttpClient* client, const discovery::Pause& pause,
 
 PeerPort::PeerPort(std::unique_ptr<rpc::TlsContext> tls,
                    CombiningLoop* node_loop, Logger* logger,
-                   const server::SnapshotSendOptions& snapshots)
+                   const node::SnapshotSendOptions& snapshots)
     : tls_(std::move(tls)),
       logger_(logger),
       transport_(rpc::peer::PeerTransport::New(
           logger, tls_.get(), snapshots, {.node = node_loop, .log = &log_},
-          server::NewEntryAdapter)),
+          node::NewEntryAdapter)),
       leader_client_(rpc::peer::NewLeaderClient(transport_.get())) {}
 
 PeerPort::~PeerPort() { Shutdown(); }
@@ -114,18 +114,18 @@ Status PeerPort::CheckFree(const ServerOptions& options) {
 
 StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
     const ServerOptions& options, const discovery::Pause& pause,
-    CombiningLoop* node_loop, server::NodeOptions* node, Logger* logger,
+    CombiningLoop* node_loop, node::NodeOptions* node, Logger* logger,
     const std::function<Status(PeerPort*)>& rejoin) {
   PortTls flags = options.peer_tls;
   const auto open_tls = [&] {
     return OpenPeerTls(
         flags, options.tls, options.peer_urls,
-        server::layout::FixturesOf(options.node.data_dir, "peer"), Env::Posix(),
+        node::layout::FixturesOf(options.node.data_dir, "peer"), Env::Posix(),
         node_loop->WallNow(), logger);
   };
   // Load TLS first, so that a member with unusable files is never announced.
   ASSIGN_OR_RETURN(std::unique_ptr<rpc::TlsContext> tls, open_tls());
-  const server::DataPaths paths(*node);
+  const node::DataPaths paths(*node);
   const std::string& log = paths.wal;
   // A log directory that exists does not prove an earlier start, because
   // --wal-dir may be an empty directory, such as a new volume.
@@ -163,15 +163,15 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
   return port;
 }
 
-void PeerPort::AddTo(server::NodeDeps* world) {
+void PeerPort::AddTo(node::NodeDeps* world) {
   world->transport = transport_.get();
   world->leader_client = leader_client_.get();
   world->log = &log_;
   world->heartbeats = heartbeats_.get();
 }
 
-bool PeerPort::ListedPeerRuns(const server::NodeOptions& node) {
-  const auto peers = server::rejoin::ListedPeers(node);
+bool PeerPort::ListedPeerRuns(const node::NodeOptions& node) {
+  const auto peers = node::rejoin::ListedPeers(node);
   return peers.ok() && std::ranges::any_of(*peers, [&](const auto& peer) {
            const auto runs = std::make_shared<std::promise<bool>>();
            std::future<bool> result = runs->get_future();
@@ -185,12 +185,12 @@ bool PeerPort::ListedPeerRuns(const server::NodeOptions& node) {
          });
 }
 
-Status PeerPort::CheckHashes(server::Node* node) {
+Status PeerPort::CheckHashes(node::Node* node) {
   return rpc::peer::CheckInitialHashes(node, transport_->client(), logger_);
 }
 
 Status PeerPort::Serve(
-    const std::vector<ListenUrl>& urls, server::Node* node, Loop* worker,
+    const std::vector<ListenUrl>& urls, node::Node* node, Loop* worker,
     std::vector<rpc::HttpRoute> routes,
     const std::function<void(const rpc::HttpRequest&)>& on_stream) {
   std::vector<std::string> advertised = initial_urls_;
@@ -251,4 +251,4 @@ void PeerPort::Shutdown() {
   server_ = nullptr;
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

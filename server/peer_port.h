@@ -15,7 +15,7 @@
 #include "rpc/port_mux.h"
 #include "node/node.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // Connects a member to its cluster: the transport to the other members and the
 // port that they dial. Created before the node, serves once the node is open,
@@ -34,22 +34,22 @@ class PeerPort {
   // how the member joins.
   static StatusOr<std::unique_ptr<PeerPort>> Prepare(
       const ServerOptions& options, const discovery::Pause& pause,
-      CombiningLoop* node_loop, server::NodeOptions* node, Logger* logger,
+      CombiningLoop* node_loop, node::NodeOptions* node, Logger* logger,
       const std::function<Status(PeerPort*)>& rejoin);
   ~PeerPort();
 
   // Adds the parts of the port that the node needs to `world`.
-  void AddTo(server::NodeDeps* world);
+  void AddTo(node::NodeDeps* world);
 
   // Whether another member of node.initial_cluster responds. Blocks.
-  bool ListedPeerRuns(const server::NodeOptions& node);
+  bool ListedPeerRuns(const node::NodeOptions& node);
 
   // Compares the node's hash with its peers'. Optional; call before Serve.
-  Status CheckHashes(server::Node* node);
+  Status CheckHashes(node::Node* node);
   // Sets the transport's identity and listens. Slow requests run on `worker`.
   // `routes` are served in addition to raft's and the members'. `on_stream`
   // sees each request for a stream first, on any thread.
-  Status Serve(const std::vector<ListenUrl>& urls, server::Node* node,
+  Status Serve(const std::vector<ListenUrl>& urls, node::Node* node,
                Loop* worker, std::vector<rpc::HttpRoute> routes,
                const std::function<void(const rpc::HttpRequest&)>& on_stream);
   // Serves only `routes`, until Shutdown.
@@ -62,7 +62,7 @@ class PeerPort {
   CombiningLoop* log() { return &log_; }
 
   rpc::peer::PeerTransport* transport() const { return transport_.get(); }
-  server::LeaderClient* leader_client() const { return leader_client_.get(); }
+  node::LeaderClient* leader_client() const { return leader_client_.get(); }
 
   // Null if no peer URL is https.
   rpc::TlsContext* tls() const { return tls_.get(); }
@@ -73,7 +73,7 @@ class PeerPort {
 
  private:
   PeerPort(std::unique_ptr<rpc::TlsContext> tls, CombiningLoop* node_loop,
-           Logger* logger, const server::SnapshotSendOptions& snapshots);
+           Logger* logger, const node::SnapshotSendOptions& snapshots);
 
   const std::unique_ptr<rpc::TlsContext> tls_;  // null: no https
   Logger* const logger_;
@@ -84,11 +84,11 @@ class PeerPort {
   bool check_addresses_ = false;
   CombiningLoop log_{"log"};
   const std::unique_ptr<rpc::peer::PeerTransport> transport_;
-  const std::unique_ptr<server::LeaderClient> leader_client_;
+  const std::unique_ptr<node::LeaderClient> leader_client_;
   const std::unique_ptr<Loop> heartbeats_ = NewThreadedLoop("heartbeats");
   rpc::IoThread thread_{"peer-port"};
   std::unique_ptr<rpc::HttpServer> server_;
   std::unique_ptr<rpc::PortMux> mux_;
 };
 
-}  // namespace strata::member
+}  // namespace strata::server

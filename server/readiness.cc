@@ -5,14 +5,14 @@
 
 #include "base/mutex.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 constexpr Duration kLookEvery = std::chrono::milliseconds(20);
 
 }  // namespace
 
-bool IsReady(const server::Node& node,
+bool IsReady(const node::Node& node,
              const std::vector<std::string>& client_urls) {
   if (node.replication().leader == MemberId()) return false;
   const snapshot::Membership membership = node.membership();
@@ -22,7 +22,7 @@ bool IsReady(const server::Node& node,
          !(self->second.is_learner && self->second.becomes_voter);
 }
 
-bool HasCopy(const server::Node& node) {
+bool HasCopy(const node::Node& node) {
   const snapshot::Membership membership = node.membership();
   const auto self = membership.members.find(node.member_id());
   return self != membership.members.end() && !self->second.client_urls.empty();
@@ -36,7 +36,7 @@ struct Readiness::State : std::enable_shared_from_this<State> {
     loop->After(kLookEvery, [self = shared_from_this()] { self->Look(); });
   }
 
-  const server::Node* node = nullptr;
+  const node::Node* node = nullptr;
   std::vector<std::string> client_urls = {};
   Loop* loop = nullptr;
   std::function<void()> ready;
@@ -45,7 +45,7 @@ struct Readiness::State : std::enable_shared_from_this<State> {
   bool stopped GUARDED_BY(mutex) = false;
 };
 
-Readiness::Readiness(const server::Node* node,
+Readiness::Readiness(const node::Node* node,
                      std::vector<std::string> client_urls, Loop* loop,
                      std::function<void()> ready)
     : state_(std::make_shared<State>()) {
@@ -61,4 +61,4 @@ Readiness::~Readiness() {
   state_->stopped = true;
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

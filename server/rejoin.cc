@@ -14,13 +14,13 @@
 #include "node/cluster/rejoin/old_files.h"
 #include "wal/wal.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 // For a member without the option: names it in the hint of an error that it
 // would heal.
 Status SuggestRejoin(const Status& failure) {
-  if (!IsDamage(failure) || !server::rejoin::MayHeal(failure)) return failure;
+  if (!IsDamage(failure) || !node::rejoin::MayHeal(failure)) return failure;
   const std::string& hint = failure.hint();
   return failure.WithHint(
       hint + (hint.empty() ? "" : "; ") +
@@ -42,7 +42,7 @@ class RejoiningServer final : public Server {
 
  private:
   // Starts nodes until one runs, or one fails permanently.
-  Status Run(server::rejoin::Start start,
+  Status Run(node::rejoin::Start start,
              const std::function<bool(Duration)>& pause);
   // Whether `failure` shows that this first start, with an empty directory, has
   // taken a member ID that the cluster has used before.
@@ -65,7 +65,7 @@ class RejoiningServer final : public Server {
 
   const ServerHooks hooks_;
   const StartOnce start_once_;
-  server::rejoin::Progress progress_;
+  node::rejoin::Progress progress_;
   // True if this start found an empty directory, and the member has not been
   // ready yet. Such a member may learn only later, from Raft, that the cluster
   // has used its ID before.
@@ -85,7 +85,7 @@ class RejoiningServer final : public Server {
 };
 
 Status RejoiningServer::Open() {
-  const server::DataPaths paths(options_.node);
+  const node::DataPaths paths(options_.node);
   const auto files = options_.env->List(paths.member);
   const bool empty =
       files.ok() ? files->empty() : !options_.env->Exists(paths.member);
@@ -97,7 +97,7 @@ Status RejoiningServer::Open() {
   return Status::Ok();
 }
 
-Status RejoiningServer::Run(server::rejoin::Start start,
+Status RejoiningServer::Run(node::rejoin::Start start,
                             const std::function<bool(Duration)>& pause) {
   ServerHooks hooks = hooks_;
   hooks.pause = pause;
@@ -127,7 +127,7 @@ Status RejoiningServer::Run(server::rejoin::Start start,
     }
     if (IsMistakenStart(started.status())) return UndoStart(started.status());
     if (!heals) return SuggestRejoin(started.status());
-    if (!link_.prepared || !server::rejoin::MayHeal(started.status())) {
+    if (!link_.prepared || !node::rejoin::MayHeal(started.status())) {
       return started.status();
     }
     start = {.failure = started.status()};
@@ -135,7 +135,7 @@ Status RejoiningServer::Run(server::rejoin::Start start,
 }
 
 Status RejoiningServer::UndoStart(const Status& failure) const {
-  const server::DataPaths paths(options_.node);
+  const node::DataPaths paths(options_.node);
   // The directory --wal-dir is emptied but not removed, as it may be a mount
   // point. A log is created only in an empty directory, so this start has
   // created all files in it.
@@ -166,7 +166,7 @@ Status RejoiningServer::UndoStart(const Status& failure) const {
 void RejoiningServer::OnFatal(const Status& failure) {
   MutexLock lock(&mutex_);
   if (!failure_.ok()) return;
-  if (!server::rejoin::MayHeal(failure) && !IsMistakenStart(failure)) {
+  if (!node::rejoin::MayHeal(failure) && !IsMistakenStart(failure)) {
     lock.Unlock();
     return hooks_.on_fatal(failure);
   }
@@ -238,4 +238,4 @@ StatusOr<std::unique_ptr<Server>> StartWithRejoin(ServerOptions options,
   return server;
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

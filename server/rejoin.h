@@ -9,15 +9,15 @@
 #include "node/cluster/rejoin/progress.h"
 #include "node/cluster/rejoin/rejoin.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // Connects one start of a cluster member to those before and after.
 struct RejoinLink {
-  server::rejoin::Start start = {};
-  server::rejoin::Progress* progress = nullptr;
+  node::rejoin::Start start = {};
+  node::rejoin::Progress* progress = nullptr;
   // Set once the node is about to be opened. Earlier errors are final.
   bool prepared = false;
-  server::rejoin::PeerState stopped = {};  // the node, when it was stopped
+  node::rejoin::PeerState stopped = {};  // the node, when it was stopped
   // Starts the next node, with other options. Any thread; does not block.
   std::function<void(ServerOptions)> restart = nullptr;
 };
@@ -34,4 +34,4 @@ StatusOr<std::unique_ptr<Server>> StartWithRejoin(ServerOptions options,
                                                   ServerHooks hooks,
                                                   StartOnce start_once);
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -14,13 +14,13 @@
 #include "rpc/monitor/rejoin_metrics.h"
 #include "node/directory/data_dir.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 constexpr Duration kPreparePoll = std::chrono::milliseconds(20);
 
-server::rejoin::Restore RestoreOf(const ServerOptions& options) {
-  using server::rejoin::Restore;
+node::rejoin::Restore RestoreOf(const ServerOptions& options) {
+  using node::rejoin::Restore;
   if (options.restore.any()) return Restore::kNamedBackup;
   return options.archive_bootstrap == ArchiveBootstrap::kRestore &&
                  !options.archive.url.empty()
@@ -35,27 +35,27 @@ RejoinDriver::~RejoinDriver() {
 }
 
 Status RejoinDriver::Prepare(PeerPort* port, rpc::TlsContext* client_tls,
-                             server::NodeOptions* node) {
+                             node::NodeOptions* node) {
   network_ = rpc::peer::NewRejoinNetwork(port->transport()->client());
-  server::rejoin::Start start = link_->start;
+  node::rejoin::Start start = link_->start;
   start.restore = RestoreOf(*options_);
   std::unique_ptr<FirstData> first_data;
-  if (!Wal::Exists(options_->env, server::DataPaths(*node).wal)) {
+  if (!Wal::Exists(options_->env, node::DataPaths(*node).wal)) {
     ASSIGN_OR_RETURN(first_data,
                      FirstData::New(*options_, *node, hooks_->logger));
   }
   if (first_data != nullptr) {
     start.check_founding = std::bind_front(&FirstData::Check, first_data.get());
   }
-  using Result = StatusOr<server::NodeOptions>;
+  using Result = StatusOr<node::NodeOptions>;
   const auto promise = std::make_shared<std::promise<Result>>();
   std::future<Result> result = promise->get_future();
   const auto is_done = [&] {
     return result.wait_for(Duration::zero()) == std::future_status::ready;
   };
   RunAndWait(loop_.get(), [&] {
-    rejoin_ = std::make_unique<server::rejoin::Rejoin>(
-        *node, server::rejoin::Deps{.env = options_->env,
+    rejoin_ = std::make_unique<node::rejoin::Rejoin>(
+        *node, node::rejoin::Deps{.env = options_->env,
                                     .loop = loop_.get(),
                                     .network = network_.get(),
                                     .logger = hooks_->logger,
@@ -93,7 +93,7 @@ Status RejoinDriver::Prepare(PeerPort* port, rpc::TlsContext* client_tls,
   return Status::Ok();
 }
 
-rpc::HttpRoute RejoinDriver::Attach(PeerPort* port, server::Node* node,
+rpc::HttpRoute RejoinDriver::Attach(PeerPort* port, node::Node* node,
                                     Loop* hasher) {
   RunAndWait(loop_.get(), [&] {
     rejoin_->Attach({.node = node,
@@ -111,4 +111,4 @@ void RejoinDriver::Detach() {
   RunAndWait(loop_.get(), [this] { rejoin_->Detach(); });
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

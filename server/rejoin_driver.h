@@ -13,9 +13,9 @@
 #include "rpc/net/tls.h"
 #include "node/cluster/rejoin/rejoin.h"
 
-namespace strata::member {
+namespace strata::server {
 
-// Runs server::rejoin::Rejoin for one start of a node, on a thread of its own
+// Runs node::rejoin::Rejoin for one start of a node, on a thread of its own
 // and over the peer port. Used by one thread. The arguments of the constructor
 // outlive it; the port must be shut down before it is destroyed.
 class RejoinDriver {
@@ -28,9 +28,9 @@ class RejoinDriver {
   // Blocks until `node` describes a member that may open its directory. While
   // it waits, it serves `port`, and /livez and /metrics on the metrics URLs.
   Status Prepare(PeerPort* port, rpc::TlsContext* client_tls,
-                 server::NodeOptions* node);
+                 node::NodeOptions* node);
   // Returns the route that `port` has to serve from now on.
-  rpc::HttpRoute Attach(PeerPort* port, server::Node* node, Loop* hasher);
+  rpc::HttpRoute Attach(PeerPort* port, node::Node* node, Loop* hasher);
   void Detach();
 
  private:
@@ -38,8 +38,8 @@ class RejoinDriver {
   const ServerHooks* const hooks_;
   RejoinLink* const link_;
   const std::unique_ptr<Loop> loop_ = NewThreadedLoop("rejoin");
-  std::unique_ptr<server::rejoin::Network> network_;
-  std::unique_ptr<server::rejoin::Rejoin> rejoin_;  // bound to loop_
+  std::unique_ptr<node::rejoin::Network> network_;
+  std::unique_ptr<node::rejoin::Rejoin> rejoin_;  // bound to loop_
 };
 
-}  // namespace strata::member
+}  // namespace strata::server

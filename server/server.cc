@@ -46,7 +46,7 @@
 #include "node/directory/start_plan.h"
 #include "node/common/layout.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 // Calls that have not ended this long after Stop are cut off.
@@ -66,12 +66,12 @@ constexpr int kMoveWarningTimeouts = 4;
 StatusOr<std::unique_ptr<rpc::TlsContext>> OpenClientTls(
     const ServerOptions& options, int64_t wall_now, Logger* logger) {
   return OpenTls(options.client_tls, options.tls, AllClientUrls(options),
-                 server::layout::FixturesOf(options.node.data_dir, "client"),
+                 node::layout::FixturesOf(options.node.data_dir, "client"),
                  Env::Posix(), wall_now, logger);
 }
 
 StatusOr<std::unique_ptr<archive::Service>> NewArchiveService(
-    const ServerOptions& options, const server::NodeOptions& node,
+    const ServerOptions& options, const node::NodeOptions& node,
     Logger* logger) {
   ArchiveOptions archive = options.archive;
   archive.s3.driver = GetS3Driver();
@@ -80,13 +80,13 @@ StatusOr<std::unique_ptr<archive::Service>> NewArchiveService(
 
 // A promotion and a member that replaces itself must not fail for their backup.
 bool NeedsWorkingArchive(const ServerOptions& options,
-                         const server::NodeOptions& node) {
+                         const node::NodeOptions& node) {
   return options.archive_bootstrap != ArchiveBootstrap::kIgnore &&
          options.standby.url.empty() && !(node.auto_rejoin && node.join);
 }
 
 // Implements --bootstrap-defrag-threshold-megabytes, in the background.
-void ShrinkAtStart(const ServerOptions& options, server::Node* node,
+void ShrinkAtStart(const ServerOptions& options, node::Node* node,
                    Logger* logger) {
   const engine::BackendSizes sizes = node->store()->Sizes();
   const uint64_t least = options.defrag_at_start_megabytes << 20;
@@ -107,13 +107,13 @@ void ShrinkAtStart(const ServerOptions& options, server::Node* node,
 }
 
 // Only without a leader, because the flag may be outdated in a healthy cluster.
-void WarnIfMoved(const server::NodeOptions& options, const server::Node& node,
+void WarnIfMoved(const node::NodeOptions& options, const node::Node& node,
                  Logger* logger) {
   if (node.replication().leader != MemberId()) return;
   const snapshot::Membership membership = node.membership();
   const auto self = membership.members.find(node.member_id());
   if (self == membership.members.end() ||
-      server::rejoin::ShareUrl(self->second.peer_urls,
+      node::rejoin::ShareUrl(self->second.peer_urls,
                                options.initial_advertise_peer_urls)) {
     return;
   }
@@ -130,10 +130,10 @@ void WarnIfMoved(const server::NodeOptions& options, const server::Node& node,
 // A member that is about to found or join a cluster has no log entry, and
 // ignores --force-new-cluster.
 bool SkipsRevisions(const ServerOptions& options,
-                    const server::NodeOptions& node) {
+                    const node::NodeOptions& node) {
   if (!node.force_new_cluster || options.restore.keep_revision) return false;
   const auto log =
-      server::ReadLogSummary(options.env, server::DataPaths(node).wal);
+      node::ReadLogSummary(options.env, node::DataPaths(node).wal);
   return node.recovering || (log.ok() && log->last.index != LogIndex());
 }
 
@@ -141,11 +141,11 @@ bool SkipsRevisions(const ServerOptions& options,
 // can move only after the whole log is applied. Takes the forcing out of
 // `node`.
 Status ForceAndSkipRevisions(const ArchiveOptions& archive,
-                             server::NodeOptions* node,
-                             server::NodeDeps world) {
+                             node::NodeOptions* node,
+                             node::NodeDeps world) {
   world.after_flush = nullptr;
   world.random_seed = Random::SeedFromSystem();
-  ASSIGN_OR_RETURN(auto forced, server::Node::Open(*node, world));
+  ASSIGN_OR_RETURN(auto forced, node::Node::Open(*node, world));
   const snapshot::Membership membership = forced->membership();
   const Revision last = forced->store()->revision();
   RETURN_IF_ERROR(forced->Stop());
@@ -155,9 +155,9 @@ Status ForceAndSkipRevisions(const ArchiveOptions& archive,
       OwnArchive(archive, world.env, world.logger).HighestRevision();
   // A member that has never had a peer has every write, unless it is a copy.
   if (membership.removed.empty() && used <= last) return Status::Ok();
-  const Revision next = server::RevisionBeyond(std::max(last, used));
+  const Revision next = node::RevisionBeyond(std::max(last, used));
   world.background = nullptr;
-  RETURN_IF_ERROR(server::SkipRevisions(*node, world, membership, next));
+  RETURN_IF_ERROR(node::SkipRevisions(*node, world, membership, next));
   world.logger->Info(
       "moved the revision ahead, because writes may have been lost",
       {{"last-revision", last.value()}, {"revision", next.value()}});
@@ -170,7 +170,7 @@ std::unique_ptr<Loop> NewCompactor(BackendKind backend) {
 }
 
 // Password hashing is slow by design, so it may use every idle core.
-std::vector<std::unique_ptr<Loop>> AddLoginThreads(server::NodeDeps* world) {
+std::vector<std::unique_ptr<Loop>> AddLoginThreads(node::NodeDeps* world) {
   std::vector<std::unique_ptr<Loop>> threads(
       static_cast<size_t>(UsableCores()));
   for (std::unique_ptr<Loop>& thread : threads) {
@@ -204,15 +204,15 @@ class RunningServer final : public Server {
   Status Stop() override;
 
  private:
-  StatusOr<server::NodeOptions> Prepare(rpc::Listeners* listeners);
-  Status PrepareWithoutRejoin(server::NodeOptions* node);
-  Status PreparePeers(server::NodeOptions* node, rpc::Listeners* listeners);
-  Status OpenDirectory(server::NodeOptions node, rpc::Listeners* listeners);
+  StatusOr<node::NodeOptions> Prepare(rpc::Listeners* listeners);
+  Status PrepareWithoutRejoin(node::NodeOptions* node);
+  Status PreparePeers(node::NodeOptions* node, rpc::Listeners* listeners);
+  Status OpenDirectory(node::NodeOptions node, rpc::Listeners* listeners);
   void StartRecorder();
   void WatchThreads();
   Status ServePeers();
   Status ServeClients(rpc::Listeners listeners);
-  std::function<server::ArchiveStats()> ArchiveStats() const;  // null: none
+  std::function<node::ArchiveStats()> ArchiveStats() const;  // null: none
   QuorumDeps Quorum() const;
   void ReportReady() const;
   void StopClients();
@@ -242,7 +242,7 @@ class RunningServer final : public Server {
   std::unique_ptr<Loop> compactor_;
   std::vector<std::unique_ptr<Loop>> logins_;
   std::unique_ptr<archive::Service> archive_;  // null: no --archive-url
-  std::unique_ptr<server::Node> node_;         // null: not open, or stopped
+  std::unique_ptr<node::Node> node_;         // null: not open, or stopped
   std::unique_ptr<Loop> copier_;
   std::unique_ptr<Loop> claims_;
   std::optional<StallWatch> stalls_;
@@ -268,7 +268,7 @@ Status RunningServer::Open() {
                      rpc::AuditLog::Open(options_.audit, Env::Posix(),
                                          NewThreadedLoop("audit"), logger_));
   }
-  ASSIGN_OR_RETURN(const server::NodeOptions node, Prepare(&listeners));
+  ASSIGN_OR_RETURN(const node::NodeOptions node, Prepare(&listeners));
   ASSIGN_OR_RETURN(archive_,
                    NewArchiveService(options_, node, archive_logger_));
   if (archive_ != nullptr && NeedsWorkingArchive(options_, node)) {
@@ -307,11 +307,11 @@ Status RunningServer::Open() {
 }
 
 // Returns the options with which the directory may be opened.
-StatusOr<server::NodeOptions> RunningServer::Prepare(
+StatusOr<node::NodeOptions> RunningServer::Prepare(
     rpc::Listeners* listeners) {
-  server::NodeOptions node = options_.node;
+  node::NodeOptions node = options_.node;
   RETURN_IF_ERROR(
-      server::FinishInstall(options_.env, node.data_dir, node.wal_dir));
+      node::FinishInstall(options_.env, node.data_dir, node.wal_dir));
   // Again, because the directory may have just received a restore.
   RETURN_IF_ERROR(CheckDirectoryFits(options_));
   ASSIGN_OR_RETURN(const NewOrders orders, FindNewOrders(options_, logger_));
@@ -329,21 +329,21 @@ StatusOr<server::NodeOptions> RunningServer::Prepare(
   return node;
 }
 
-Status RunningServer::PrepareWithoutRejoin(server::NodeOptions* node) {
-  using Action = server::StartPlan::Action;
-  server::StartFacts facts;
+Status RunningServer::PrepareWithoutRejoin(node::NodeOptions* node) {
+  using Action = node::StartPlan::Action;
+  node::StartFacts facts;
   ASSIGN_OR_RETURN(facts.flags, FirstDataFlags(options_, *node));
   facts.flags.join_existing = node->join.has_value();
   facts.flags.has_source =
       !options_.standby.url.empty() || options_.replication != nullptr;
   facts.flags.force = node->force_new_cluster;
-  const server::DataPaths paths(*node);
+  const node::DataPaths paths(*node);
   if (Wal::Exists(options_.env, paths.wal)) {
-    facts.disk.contents = server::Contents::kLog;
+    facts.disk.contents = node::Contents::kLog;
   } else if (options_.env->Exists(paths.database)) {
-    facts.disk.contents = server::Contents::kRemains;
+    facts.disk.contents = node::Contents::kRemains;
   }
-  const server::StartPlan plan = server::DecideStart(facts);
+  const node::StartPlan plan = node::DecideStart(facts);
   node->force_new_cluster = plan.action == Action::kForce;
   if (plan.action == Action::kRefuse) return plan.status;
   if (plan.action != Action::kWait && plan.action != Action::kRestore) {
@@ -372,7 +372,7 @@ QuorumDeps RunningServer::Quorum() const {
   return deps;
 }
 
-Status RunningServer::PreparePeers(server::NodeOptions* node,
+Status RunningServer::PreparePeers(node::NodeOptions* node,
                                    rpc::Listeners* listeners) {
   std::function<Status(PeerPort*)> rejoin;
   if (node->auto_rejoin) {
@@ -390,14 +390,14 @@ Status RunningServer::PreparePeers(server::NodeOptions* node,
   return Status::Ok();
 }
 
-Status RunningServer::OpenDirectory(server::NodeOptions node,
+Status RunningServer::OpenDirectory(node::NodeOptions node,
                                     rpc::Listeners* listeners) {
   flusher_ = NewThreadedLoop("flusher");
   background_ = NewThreadedLoop("background");
   worker_ = NewThreadedLoop("worker", ThreadPriority::kLow);
   hasher_ = NewThreadedLoop("hasher", ThreadPriority::kLow);
   compactor_ = NewCompactor(node.backend);
-  server::NodeDeps world = {.env = options_.env,
+  node::NodeDeps world = {.env = options_.env,
                             .loop = &loop_,
                             .flusher = flusher_.get(),
                             .background = background_.get(),
@@ -420,7 +420,7 @@ Status RunningServer::OpenDirectory(server::NodeOptions node,
   }
   ASSIGN_OR_RETURN(node_, log_opener_
                               ? log_opener_->Open(node, world, listeners)
-                              : server::Node::Open(node, world));
+                              : node::Node::Open(node, world));
   if (archive_ != nullptr) archive_->Start(node_.get());
   return Status::Ok();
 }
@@ -554,7 +554,7 @@ Status RunningServer::ServeClients(rpc::Listeners listeners) {
   return Status::Ok();
 }
 
-std::function<server::ArchiveStats()> RunningServer::ArchiveStats() const {
+std::function<node::ArchiveStats()> RunningServer::ArchiveStats() const {
   if (archive_ == nullptr) return nullptr;
   return [this] { return archive_->Stats(); };
 }
@@ -592,8 +592,8 @@ void RunningServer::DrainArchive() {
   if (watchdog_ == nullptr || peers_ == nullptr) return archive_->Drain();
   const auto hand_over =
       [this, members = node_->membership().members](const auto& followers) {
-        const server::FollowerState* best = nullptr;
-        for (const server::FollowerState& follower : followers) {
+        const node::FollowerState* best = nullptr;
+        for (const node::FollowerState& follower : followers) {
           const auto member = members.find(follower.id);
           if (member == members.end() || member->second.is_learner ||
               !peers_->transport()->Active(follower.id)) {
@@ -613,7 +613,7 @@ void RunningServer::DrainArchive() {
 Status RunningServer::Stop() {
   if (node_ == nullptr) return Status::Ok();
   if (rejoin_) rejoin_->Detach();
-  if (link_ != nullptr) link_->stopped = server::rejoin::DescribeNode(*node_);
+  if (link_ != nullptr) link_->stopped = node::rejoin::DescribeNode(*node_);
   StopClients();
   if (announced_ && hooks_.on_close != nullptr) hooks_.on_close();
   if (archive_ != nullptr) DrainArchive();
@@ -659,11 +659,11 @@ Status CheckArchive(const ServerOptions& options, Logger* logger) {
 StatusOr<std::unique_ptr<Server>> Server::Start(ServerOptions options,
                                                 ServerHooks hooks) {
   if (options.standby.url.empty()) {
-    RETURN_IF_ERROR(server::CheckDirectoryKind(options.env, options.node));
+    RETURN_IF_ERROR(node::CheckDirectoryKind(options.env, options.node));
   }
   if (!options.serve_peers)
     return StartNode(options, std::move(hooks), nullptr);
   return StartWithRejoin(std::move(options), std::move(hooks), StartNode);
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

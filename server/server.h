@@ -18,7 +18,7 @@ namespace strata::archive {
 class Service;  // extras/archive/writer/service.h
 }
 
-namespace strata::member {
+namespace strata::server {
 
 // The features that the owner of a Server adds to it. Thread-safe, and outlives
 // the Server.
@@ -26,10 +26,10 @@ class ServerExtension {
  public:
   virtual ~ServerExtension() = default;
   // Called just before the node is opened.
-  virtual void Configure(server::NodeOptions* node,
-                         server::NodeDeps* world) const = 0;
+  virtual void Configure(node::NodeOptions* node,
+                         node::NodeDeps* world) const = 0;
   // Adds or wraps methods of the client API.
-  virtual void Extend(server::Node* node,
+  virtual void Extend(node::Node* node,
                       std::vector<rpc::UnaryMethod>* methods) const = 0;
   // The check "standby" of /readyz, or null.
   virtual std::function<Status()> StandbyCheck() const = 0;
@@ -38,7 +38,7 @@ class ServerExtension {
 
 // An open node, and the loops that it runs on.
 struct OpenNode {
-  server::Node* node = nullptr;
+  node::Node* node = nullptr;
   CombiningLoop* loop = nullptr;
   Loop* flusher = nullptr;
   Loop* watch_feeder = nullptr;
@@ -89,4 +89,4 @@ class Server {
   virtual Status Stop() = 0;
 };
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -16,7 +16,7 @@
 #include "node/common/layout.h"
 #include "node/state/removed.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 // Strata dials a silent peer at least twice a second, and etcd more often.
@@ -25,8 +25,8 @@ constexpr Duration kRedialTime = std::chrono::milliseconds(750);
 // mistyped `member add` in another cluster cannot.
 constexpr Duration kFounderProbation = std::chrono::minutes(1);
 
-std::string DisputePath(const server::NodeOptions& node) {
-  return server::layout::InMember(node.data_dir, server::layout::kDisputed);
+std::string DisputePath(const node::NodeOptions& node) {
+  return node::layout::InMember(node.data_dir, node::layout::kDisputed);
 }
 
 std::string HeaderOrEmpty(const rpc::HttpRequest& request, const char* name) {
@@ -42,15 +42,15 @@ bool CallsFounder(const rpc::HttpRequest& request, MemberId self,
   return to == HexId(self.value()) || (any_id_counts && !to.empty());
 }
 
-bool HasDefaultToken(const server::NodeOptions& node) {
+bool HasDefaultToken(const node::NodeOptions& node) {
   return node.initial_cluster_token ==
-         server::NodeOptions().initial_cluster_token;
+         node::NodeOptions().initial_cluster_token;
 }
 
 Status SecondClusterError(const rpc::HttpRequest& call,
                           const std::string& state) {
   const std::string to = Printable(HeaderOrEmpty(call, "X-Raft-To"));
-  return server::ForeignHistoryError(
+  return node::ForeignHistoryError(
       "a peer at " + call.peer + " calls this address as member " + to +
       " of its cluster, but " + state +
       ". If the member has lost its disk, check the path and the mount, or "
@@ -77,13 +77,13 @@ bool MayLeadHere(const std::string& url, const std::vector<ListenUrl>& served) {
 
 // With --auto-rejoin, the applicant listens for callers itself.
 bool FoundsAlone(const ServerOptions& options,
-                 const server::NodeOptions& node) {
-  const server::DataPaths paths(node);
+                 const node::NodeOptions& node) {
+  const node::DataPaths paths(node);
   if (node.join || node.auto_rejoin || Wal::Exists(options.env, paths.wal) ||
       options.env->Exists(paths.database)) {
     return false;
   }
-  const auto listed = server::ParseInitialCluster(node.initial_cluster,
+  const auto listed = node::ParseInitialCluster(node.initial_cluster,
                                                   node.initial_cluster_token);
   return (!listed.ok() || listed->size() < 2) &&
          std::ranges::any_of(node.initial_advertise_peer_urls,
@@ -96,14 +96,14 @@ bool FoundsAlone(const ServerOptions& options,
 // of several, its list may name only itself. The list is complete once the
 // member has led, and has applied the log that it had then. `led_at` remembers
 // the end of that log, and is 0 before.
-bool HasNeverHadPeers(server::Node* node, std::atomic<LogIndex>* led_at) {
+bool HasNeverHadPeers(node::Node* node, std::atomic<LogIndex>* led_at) {
   if (led_at->load() == LogIndex()) {
-    const server::ReplicatorStatus status = node->replication();
+    const node::ReplicatorStatus status = node->replication();
     if (status.leader != node->member_id()) return false;
     *led_at = status.last_index;
   }
   if (node->store()->applied() < led_at->load() ||
-      node->history().lineage.origin != server::Origin::kFounded) {
+      node->history().lineage.origin != node::Origin::kFounded) {
     return false;
   }
   const snapshot::Membership membership = node->membership();
@@ -122,7 +122,7 @@ Status SecondClusterFoundedError(const rpc::HttpRequest& call,
 }  // namespace
 
 Status ListenForOldPeers(const ServerOptions& options,
-                         const server::NodeOptions& node, PeerPort* port) {
+                         const node::NodeOptions& node, PeerPort* port) {
   const bool disputed = options.env->Exists(DisputePath(node));
   if (!disputed && !FoundsAlone(options, node)) return Status::Ok();
   struct Verdict {
@@ -135,7 +135,7 @@ Status ListenForOldPeers(const ServerOptions& options,
   std::ranges::sort(urls);
   const auto serve =
       [verdict, disputed, data_dir = node.data_dir,
-       self = server::MakeMemberId(urls, node.initial_cluster_token),
+       self = node::MakeMemberId(urls, node.initial_cluster_token),
        any_id_counts = disputed || HasDefaultToken(node)](
           const rpc::HttpRequest& call, const std::string&,
           const rpc::HttpReply& reply) {
@@ -158,7 +158,7 @@ Status ListenForOldPeers(const ServerOptions& options,
 }
 
 std::function<void(const rpc::HttpRequest&)> WatchForOldPeers(
-    const ServerOptions* options, server::Node* node, const Loop* clock,
+    const ServerOptions* options, node::Node* node, const Loop* clock,
     std::function<void(const Status&)> on_fatal) {
   const bool is_new = node->store()->revision() == Revision(1) &&
                       HasDefaultToken(options->node);
@@ -178,4 +178,4 @@ std::function<void(const rpc::HttpRequest&)> WatchForOldPeers(
   };
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

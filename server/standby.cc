@@ -25,7 +25,7 @@
 #include "node/directory/restore.h"
 #include "node/common/errors.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 using StandbyPhase = archive::StandbyState::Phase;
@@ -76,10 +76,10 @@ class StandbyServer final : public Server {
   Status StartPromoted(const std::function<bool(Duration)>& pause);
   Status StartMember(ServerOptions options, ServerHooks hooks);
 
-  void OnPromote(const server::PromoteRequest& request, rpc::Reply reply);
+  void OnPromote(const node::PromoteRequest& request, rpc::Reply reply);
   // These run on the supervisor.
-  void Promote(const server::PromoteRequest& request, const rpc::Reply& reply);
-  Status Commit(const server::PromoteRequest& request);
+  void Promote(const node::PromoteRequest& request, const rpc::Reply& reply);
+  Status Commit(const node::PromoteRequest& request);
   void Announce(std::optional<Duration> interval, const Status& safe);
   bool Pause(Duration duration);
 
@@ -92,14 +92,14 @@ class StandbyServer final : public Server {
   bool stopping_ GUARDED_BY(mutex_) = false;
   bool deciding_ GUARDED_BY(mutex_) = false;  // on a request to promote
   // Set once the promotion is decided.
-  std::optional<server::PromoteResponse> outcome_ GUARDED_BY(mutex_);
+  std::optional<node::PromoteResponse> outcome_ GUARDED_BY(mutex_);
 
   // Used by Open, then by the supervisor, then by Stop.
   std::unique_ptr<Loop> reader_ = NewThreadedLoop("standby");
   std::unique_ptr<archive::StandbyDirectory> directory_;
   std::unique_ptr<archive::ArchiveSource> source_;  // null once promoted
   StandbyService service_;
-  server::Node* node_ = nullptr;  // while it follows
+  node::Node* node_ = nullptr;  // while it follows
   Time started_ = {};
   std::string remarks_;  // of the promotion
   std::unique_ptr<Server> server_;
@@ -237,7 +237,7 @@ Status StandbyServer::StartFollowing() {
 // After a crash, this keeps clients from seeing the revision go back.
 Status StandbyServer::AwaitFirstCatchUp() {
   while (reader_->Now() < started_ + kStartCatchUp) {
-    const server::StandbyProgress progress = source_->progress();
+    const node::StandbyProgress progress = source_->progress();
     if (progress.caught_up.has_value() || !progress.error.ok()) break;
     if (hooks_.pause(kStartLookInterval)) return StartCanceled();
   }
@@ -260,7 +260,7 @@ Status StandbyServer::StartPromoted(
     outcome_ = {.promoted = true,
                 .last_revision = last,
                 .first_revision = first,
-                .remarks = remarks_ + server::ClearedAlarmsNote(
+                .remarks = remarks_ + node::ClearedAlarmsNote(
                                           directory_->cleared_alarms())};
   }
   ServerHooks hooks = hooks_;
@@ -270,7 +270,7 @@ Status StandbyServer::StartPromoted(
 
 Status StandbyServer::StartMember(ServerOptions options, ServerHooks hooks) {
   service_.options = options.standby;
-  service_.promote = [this](const server::PromoteRequest& request,
+  service_.promote = [this](const node::PromoteRequest& request,
                             rpc::Reply reply) {
     OnPromote(request, std::move(reply));
   };
@@ -280,7 +280,7 @@ Status StandbyServer::StartMember(ServerOptions options, ServerHooks hooks) {
   return Status::Ok();
 }
 
-void StandbyServer::OnPromote(const server::PromoteRequest& request,
+void StandbyServer::OnPromote(const node::PromoteRequest& request,
                               rpc::Reply reply) {
   MutexLock lock(&mutex_);
   if (!outcome_.has_value() && !deciding_ && !stopping_) {
@@ -298,7 +298,7 @@ void StandbyServer::OnPromote(const server::PromoteRequest& request,
   reply(std::move(response));
 }
 
-void StandbyServer::Promote(const server::PromoteRequest& request,
+void StandbyServer::Promote(const node::PromoteRequest& request,
                             const rpc::Reply& reply) {
   logger_->Info("asked to promote the standby");
   const Status committed = Commit(request);
@@ -312,7 +312,7 @@ void StandbyServer::Promote(const server::PromoteRequest& request,
     return reply(committed);
   }
   logger_->Info("promoting the standby", {{"force", request.force}});
-  reply(server::PromoteResponse{.remarks = remarks_}.Encode());
+  reply(node::PromoteResponse{.remarks = remarks_}.Encode());
   Status status = server_->Stop();
   server_ = nullptr;
   if (status.ok() && !Pause(Duration::zero())) {
@@ -325,7 +325,7 @@ void StandbyServer::Promote(const server::PromoteRequest& request,
 }
 
 // Once this returns OK, the promotion happens even if the process crashes.
-Status StandbyServer::Commit(const server::PromoteRequest& request) {
+Status StandbyServer::Commit(const node::PromoteRequest& request) {
   const archive::CatchUp catch_up = {.source = source_.get(),
                                      .clock = reader_.get(),
                                      .pause = [&](Duration duration) {
@@ -357,7 +357,7 @@ Status StandbyServer::Commit(const server::PromoteRequest& request) {
   node_->store()->Flush(
       [flushed](Status status) { flushed->set_value(std::move(status)); });
   RETURN_IF_ERROR(flushed->get_future().get());
-  const Revision new_revision = server::RevisionBeyond(highest);
+  const Revision new_revision = node::RevisionBeyond(highest);
   if (!request.keep_revision) {
     const Status reserved = safe.code() == Code::kUnavailable
                                 ? safe
@@ -445,4 +445,4 @@ StatusOr<std::unique_ptr<Server>> StartWithStandby(ServerOptions options,
   return server;
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

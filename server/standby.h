@@ -6,7 +6,7 @@
 #include "server/options.h"
 #include "server/server.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // Returns a Server that follows the archive at options.standby.url. When it is
 // promoted, it restarts as an ordinary member, on a thread of its own. A new
@@ -18,4 +18,4 @@ StatusOr<std::unique_ptr<Server>> StartWithStandby(ServerOptions options,
 // Fails if the options contradict options.standby. Changes nothing.
 Status CheckStandby(const ServerOptions& options);
 
-}  // namespace strata::member
+}  // namespace strata::server

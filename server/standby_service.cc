@@ -11,7 +11,7 @@
 #include "rpc/monitor/metric_families.h"
 #include "node/limits/load/budget.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 std::string LagText(const StandbyService& standby) {
@@ -31,43 +31,43 @@ std::string StatusLine(const StandbyService& standby) {
 
 }  // namespace
 
-void StandbyService::Configure(server::NodeOptions* node,
-                               server::NodeDeps* world) const {
+void StandbyService::Configure(node::NodeOptions* node,
+                               node::NodeDeps* world) const {
   if (!active()) return;
   node->data_dir = node_dir;
   node->wal_dir.clear();
   // The primary enforces its quota, and its alarms arrive as entries.
   node->quota_backend_bytes = -1;
-  // The primary's settings apply: see server::ReadApplicable.
+  // The primary's settings apply: see node::ReadApplicable.
   node->min_lease_ttl_seconds = 0;
   node->persist_lease_checkpoints = true;
   world->source = source;
   world->log = reader;
 }
 
-void StandbyService::Extend(server::Node* node,
+void StandbyService::Extend(node::Node* node,
                             std::vector<rpc::UnaryMethod>* methods) const {
   if (promote == nullptr) return;
   if (active()) AddStatusError([this] { return StatusLine(*this); }, methods);
-  const auto call = [this, node](const server::Credentials& credentials,
+  const auto call = [this, node](const node::Credentials& credentials,
                                  std::string_view bytes,
                                  google::protobuf::Arena*, rpc::Reply reply) {
     Status allowed = node->auth()->CheckRoot(credentials);
     if (!allowed.ok()) return reply(std::move(allowed));
-    auto request = server::PromoteRequest::Decode(bytes);
+    auto request = node::PromoteRequest::Decode(bytes);
     if (!request.ok()) return reply(request.status());
     request->abandoned = [budget = credentials.budget] {
       return budget != nullptr && budget->cancelled();
     };
     promote(*request, std::move(reply));
   };
-  methods->push_back({.path = server::kPromoteMethod, .call = call});
+  methods->push_back({.path = node::kPromoteMethod, .call = call});
 }
 
 // Under constant load no read may come back empty. The time of the last entry
 // then bounds the lag, though by the primary's clock.
 std::optional<Duration> StandbyService::Lag() const {
-  const server::StandbyProgress progress = source->progress();
+  const node::StandbyProgress progress = source->progress();
   std::optional<Duration> lag;
   if (progress.caught_up.has_value()) lag = reader->Now() - *progress.caught_up;
   if (progress.entry_wall_nanos == 0) return lag;
@@ -93,8 +93,8 @@ std::function<Status()> StandbyService::StandbyCheck() const {
 
 std::string StandbyService::MetricsText() const {
   using Seconds = std::chrono::duration<double>;
-  const server::StandbyProgress progress =
-      active() ? source->progress() : server::StandbyProgress();
+  const node::StandbyProgress progress =
+      active() ? source->progress() : node::StandbyProgress();
   const std::optional<Duration> lag =
       active() ? Lag() : std::optional(Duration::zero());
   rpc::Families out;
@@ -119,4 +119,4 @@ std::string StandbyService::MetricsText() const {
   return out.Text();
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

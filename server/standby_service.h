@@ -15,7 +15,7 @@
 #include "node/common/promote_call.h"
 #include "node/replication/entry_source.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // The features that --standby-of adds to one start of a member, before or after
 // promotion. With the defaults it adds only metrics, which are all 0. The
@@ -23,10 +23,10 @@ namespace strata::member {
 // it.
 struct StandbyService final : ServerExtension {
   // Points the node at its source and its own directory.
-  void Configure(server::NodeOptions* node,
-                 server::NodeDeps* world) const override;
+  void Configure(node::NodeOptions* node,
+                 node::NodeDeps* world) const override;
   // Adds the method that promotes, and a line to the errors of Status.
-  void Extend(server::Node* node,
+  void Extend(node::Node* node,
               std::vector<rpc::UnaryMethod>* methods) const override;
   std::function<Status()> StandbyCheck() const override;
   std::string MetricsText() const override;
@@ -40,12 +40,12 @@ struct StandbyService final : ServerExtension {
   bool active() const { return source != nullptr; }
 
   StandbyOptions options = {};
-  server::EntrySource* source = nullptr;  // null once promoted
+  node::EntrySource* source = nullptr;  // null once promoted
   Loop* reader = nullptr;                 // calls `source`; also the clock
   std::string node_dir = {};
   // Called for root only. Must not block.
-  std::function<void(const server::PromoteRequest&, rpc::Reply)> promote =
+  std::function<void(const node::PromoteRequest&, rpc::Reply)> promote =
       nullptr;
 };
 
-}  // namespace strata::member
+}  // namespace strata::server

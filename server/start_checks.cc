@@ -10,27 +10,27 @@
 #include "node/directory/identity.h"
 #include "node/directory/log_summary.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 // Every restore, also etcd's, takes a raft snapshot after the entries that add
 // the members. Those have term 1, and the first start begins term 2.
-bool IsRestoredAloneAndUnused(Env* env, const server::DataPaths& paths) {
+bool IsRestoredAloneAndUnused(Env* env, const node::DataPaths& paths) {
   constexpr char kSnapshotOfOne[] = "0000000000000001-0000000000000001.snap";
   if (!env->Exists(JoinPath(paths.snap, kSnapshotOfOne))) return false;
-  const auto log = server::ReadLogSummary(env, paths.wal);
+  const auto log = node::ReadLogSummary(env, paths.wal);
   return log.ok() && log->last.index <= LogIndex(1);
 }
 
 // --initial-cluster has no effect on an existing directory, so members that
 // were restored one by one would be separate clusters.
 Status CheckNotRestoredAlone(const ServerOptions& options) {
-  const server::NodeOptions& node = options.node;
-  const auto listed = server::ParseInitialCluster(node.initial_cluster,
+  const node::NodeOptions& node = options.node;
+  const auto listed = node::ParseInitialCluster(node.initial_cluster,
                                                   node.initial_cluster_token);
   if (!listed.ok() || listed->size() < 2 || node.force_new_cluster ||
       !options.recover_from.empty() || AwaitsPeers(options) ||
-      !IsRestoredAloneAndUnused(options.env, server::DataPaths(node))) {
+      !IsRestoredAloneAndUnused(options.env, node::DataPaths(node))) {
     return Status::Ok();
   }
   return FailedPreconditionError(
@@ -80,7 +80,7 @@ bool FoundsEmptyStore(const ServerOptions& options) {
 Status CheckDirectoryFits(const ServerOptions& options) {
   if (FoundsEmptyStore(options)) {
     RETURN_IF_ERROR(
-        server::CheckNotAboveStore(options.env, options.node.data_dir));
+        node::CheckNotAboveStore(options.env, options.node.data_dir));
   }
   RETURN_IF_ERROR(CheckNotRestoredAlone(options));
   return CheckArchiveNotOmitted(options);
@@ -91,4 +91,4 @@ Status NoteArchiveGivenUp(const ServerOptions& options) {
   return archive::WriteDestination(options.env, options.node.data_dir, {});
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -3,7 +3,7 @@
 #include "base/status.h"
 #include "server/options.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // Fails if the options contradict what is in the data directory, so that a
 // start would make a second copy of a cluster, or end its backup. Reads only
@@ -13,4 +13,4 @@ Status CheckDirectoryFits(const ServerOptions& options);
 // Records that the member has no archive any more, if the options say so.
 Status NoteArchiveGivenUp(const ServerOptions& options);
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -6,7 +6,7 @@
 #include "base/wire.h"
 #include "node/proto/rpc.pb.h"
 
-namespace strata::member {
+namespace strata::server {
 
 void AddStatusError(const std::function<std::string()>& text,
                     std::vector<rpc::UnaryMethod>* methods) {
@@ -14,7 +14,7 @@ void AddStatusError(const std::function<std::string()>& text,
   for (rpc::UnaryMethod& method : *methods) {
     if (method.path != "/etcdserverpb.Maintenance/Status") continue;
     method.call = [text, call = std::move(method.call)](
-                      const server::Credentials& credentials,
+                      const node::Credentials& credentials,
                       std::string_view request, google::protobuf::Arena* arena,
                       rpc::Reply reply) {
       call(credentials, request, arena,
@@ -27,4 +27,4 @@ void AddStatusError(const std::function<std::string()>& text,
   }
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

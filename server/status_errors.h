@@ -6,7 +6,7 @@
 
 #include "rpc/api/unary.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // Makes Maintenance.Status, if it is among `methods`, add the result of `text`
 // to the errors of its response. An empty text adds nothing. `text` is called
@@ -14,4 +14,4 @@ namespace strata::member {
 void AddStatusError(const std::function<std::string()>& text,
                     std::vector<rpc::UnaryMethod>* methods);
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -10,10 +10,10 @@
 #include "node/proto/rpc.pb.h"
 #include "node/common/errors.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
-bool SendsClientsAway(const StallWatch& stalls, const server::Node& node) {
+bool SendsClientsAway(const StallWatch& stalls, const node::Node& node) {
   return stalls.stuck() && node.membership().members.size() > 1;
 }
 
@@ -57,7 +57,7 @@ class OpenWatches {
   size_t prune_at_ GUARDED_BY(mutex_) = 0;
 };
 
-void CheckWatchesLater(const StallWatch* stalls, const server::Node* node,
+void CheckWatchesLater(const StallWatch* stalls, const node::Node* node,
                        Loop* timer, std::shared_ptr<OpenWatches> watches) {
   timer->After(StallWatch::kInterval, [=, watches = std::move(watches)] {
     if (SendsClientsAway(*stalls, *node)) {
@@ -69,7 +69,7 @@ void CheckWatchesLater(const StallWatch* stalls, const server::Node* node,
 
 }  // namespace
 
-void RefuseCallsWhileStuck(const StallWatch* stalls, const server::Node* node,
+void RefuseCallsWhileStuck(const StallWatch* stalls, const node::Node* node,
                            std::vector<rpc::UnaryMethod>* methods) {
   AddStatusError([stalls] { return std::string(stalls->Check().message()); },
                  methods);
@@ -77,7 +77,7 @@ void RefuseCallsWhileStuck(const StallWatch* stalls, const server::Node* node,
     const bool is_range = method.path == "/etcdserverpb.KV/Range";
     if (!is_range && !method.through_log) continue;
     method.call = [stalls, node, is_range, call = std::move(method.call)](
-                      const server::Credentials& credentials,
+                      const node::Credentials& credentials,
                       std::string_view request, google::protobuf::Arena* arena,
                       rpc::Reply reply) {
       if (SendsClientsAway(*stalls, *node) &&
@@ -89,7 +89,7 @@ void RefuseCallsWhileStuck(const StallWatch* stalls, const server::Node* node,
   }
 }
 
-void EndWatchesWhileStuck(const StallWatch* stalls, const server::Node* node,
+void EndWatchesWhileStuck(const StallWatch* stalls, const node::Node* node,
                           Loop* timer,
                           std::vector<rpc::StreamMethod>* streams) {
   const auto watches = std::make_shared<OpenWatches>();
@@ -107,4 +107,4 @@ void EndWatchesWhileStuck(const StallWatch* stalls, const server::Node* node,
   }
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -18,14 +18,14 @@
 // A single member lets its calls wait, because they have nowhere else to go.
 //
 // The node and `stalls` outlive the methods and `timer`.
-namespace strata::member {
+namespace strata::server {
 
 // Wraps `methods` so that they refuse calls as described above, and adds the
 // stall to the errors that Maintenance.Status reports.
-void RefuseCallsWhileStuck(const StallWatch* stalls, const server::Node* node,
+void RefuseCallsWhileStuck(const StallWatch* stalls, const node::Node* node,
                            std::vector<rpc::UnaryMethod>* methods);
 
-void EndWatchesWhileStuck(const StallWatch* stalls, const server::Node* node,
+void EndWatchesWhileStuck(const StallWatch* stalls, const node::Node* node,
                           Loop* timer, std::vector<rpc::StreamMethod>* streams);
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -5,10 +5,10 @@
 #include "rpc/api/unary.h"
 #include "node/node.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // Adds the methods of node/limits/tenants/usage.h. `node` must outlive their calls.
-void AddTenantMethods(server::Node* node,
+void AddTenantMethods(node::Node* node,
                       std::vector<rpc::UnaryMethod>* methods);
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -4,7 +4,7 @@
 
 #include "rpc/x509/pem.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 StatusOr<rpc::x509::Certificates> LoadCertificates(Env* env,
@@ -83,4 +83,4 @@ StatusOr<std::unique_ptr<rpc::TlsContext>> OpenPeerTls(
   return OpenTls(used, shared, urls, directory, env, wall_now, logger);
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -11,7 +11,7 @@
 #include "server/urls.h"
 #include "rpc/net/tls.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // TLS on the client ports, or on the peer port.
 struct PortTls {
@@ -48,4 +48,4 @@ StatusOr<std::unique_ptr<rpc::TlsContext>> OpenPeerTls(
     const std::vector<ListenUrl>& urls, const std::string& directory, Env* env,
     int64_t wall_now, Logger* logger);
 
-}  // namespace strata::member
+}  // namespace strata::server

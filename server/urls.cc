@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "rpc/x509/identity.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 bool IsUnix(std::string_view scheme) {
@@ -83,4 +83,4 @@ StatusOr<std::vector<ListenUrl>> ParseListenUrls(
   return parsed;
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

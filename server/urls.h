@@ -7,7 +7,7 @@
 #include "base/status.h"
 
 // The URLs of a member, by etcd's rules and with its error messages.
-namespace strata::member {
+namespace strata::server {
 
 // Accepts http or https with only a host and port, or unix or unixs with a
 // socket path. Returns the URL with its scheme in lower case.
@@ -27,4 +27,4 @@ StatusOr<ListenUrl> ParseListenUrl(const std::string& url);
 StatusOr<std::vector<ListenUrl>> ParseListenUrls(
     const std::vector<std::string>& urls);
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -8,7 +8,7 @@
 #include "rpc/http/access.h"
 #include "rpc/http/text.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 rpc::HttpRoute TextRoute(std::string path, int status,
@@ -87,4 +87,4 @@ Status WaitingPorts::Listen(const std::vector<ListenUrl>& urls, Grpc grpc,
   return Status::Ok();
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

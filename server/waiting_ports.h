@@ -14,7 +14,7 @@
 #include "rpc/net/tls.h"
 #include "rpc/port_mux.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // Tells probes and clients that a member without an open node is alive, but not
 // ready, and why.
@@ -46,4 +46,4 @@ class WaitingPorts {
   std::unique_ptr<rpc::PortMux> mux_;
 };
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -19,7 +19,7 @@ namespace {
 
 constexpr Duration kMeasureInterval = std::chrono::seconds(15);
 
-class FlagNamingLog final : public Replication, public server::LogServices {
+class FlagNamingLog final : public Replication, public node::LogServices {
  public:
   explicit FlagNamingLog(std::shared_ptr<postgres::Plugin> log)
       : log_(std::move(log)) {}

@@ -12,7 +12,7 @@
 namespace strata::line {
 
 // NewPostgresReplication, with errors that name the flags, and with
-// server::LogServices. `logger` may be
+// node::LogServices. `logger` may be
 // null.
 std::shared_ptr<Replication> NewPostgresLog(const std::string& url,
                                             const PostgresOptions& options,

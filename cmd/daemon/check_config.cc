@@ -138,14 +138,14 @@ Status WarnOfMissingHosts(const std::string& cert_file,
   return Status::Ok();
 }
 
-Status CheckPortTls(const member::PortTls& tls, const member::SharedTls& shared,
+Status CheckPortTls(const server::PortTls& tls, const server::SharedTls& shared,
                     const std::vector<ListenUrl>& urls,
                     const std::vector<std::string>& advertised, Loop* loop,
                     Logger* logger) {
   // Without files, OpenTls would generate them.
   if (tls.options.empty()) return Status::Ok();
   ASSIGN_OR_RETURN(const std::unique_ptr<rpc::TlsContext> context,
-                   member::OpenTls(tls, shared, urls, /*directory=*/"",
+                   server::OpenTls(tls, shared, urls, /*directory=*/"",
                                    Env::Posix(), loop->WallNow(), logger));
   if (context == nullptr) return Status::Ok();
   const rpc::CertificateMonitor expiries(loop, {context.get()}, logger);
@@ -156,10 +156,10 @@ Status CheckPortTls(const member::PortTls& tls, const member::SharedTls& shared,
 
 // The --initial-* flags count only until the member has a log.
 Status CheckInitialCluster(const StratadOptions& options) {
-  const server::NodeOptions& node = options.node;
+  const node::NodeOptions& node = options.node;
   if (node.initial_cluster.empty()) return Status::Ok();
   ASSIGN_OR_RETURN(const auto members,
-                   server::ParseInitialCluster(node.initial_cluster,
+                   node::ParseInitialCluster(node.initial_cluster,
                                                node.initial_cluster_token));
   std::vector<std::string> advertised = node.initial_advertise_peer_urls;
   rpc::peer::Names names([](Duration) { return true; });  // no retries
@@ -170,7 +170,7 @@ Status CheckInitialCluster(const StratadOptions& options) {
     }
   }
   RETURN_IF_ERROR(
-      server::FindLocalMember(members, node.name, advertised).status());
+      node::FindLocalMember(members, node.name, advertised).status());
   if (members.size() == 1 || node.backend == BackendKind::kBtree) {
     return Status::Ok();
   }
@@ -178,11 +178,11 @@ Status CheckInitialCluster(const StratadOptions& options) {
 }
 
 Status CheckAll(const StratadOptions& options, Logger* logger) {
-  const server::NodeOptions& node = options.node;
+  const node::NodeOptions& node = options.node;
   for (const std::string& warning : options.warnings) logger->Warn(warning);
   RETURN_IF_ERROR(CheckPaths(options));
   RETURN_IF_ERROR(CheckPeerAddresses(options));
-  RETURN_IF_ERROR(member::CheckArchive(options, logger));
+  RETURN_IF_ERROR(server::CheckArchive(options, logger));
   RETURN_IF_ERROR(CheckReplication(options));
   if (node.auto_rejoin && options.bootstrap.by_discovery()) {
     return InvalidArgumentError(
@@ -190,22 +190,22 @@ Status CheckAll(const StratadOptions& options, Logger* logger) {
         "--initial-cluster or --discovery-srv");
   }
   RETURN_IF_ERROR(options.standby.url.empty()
-                      ? server::CheckDirectoryKind(options.env, node)
-                      : member::CheckStandby(options));
+                      ? node::CheckDirectoryKind(options.env, node)
+                      : server::CheckStandby(options));
   const std::unique_ptr<Loop> loop = NewThreadedLoop("check");
   RETURN_IF_ERROR(CheckPortTls(options.client_tls, options.tls,
                                AllClientUrls(options),
                                node.advertise_client_urls, loop.get(), logger));
-  const bool is_new = !Env::Posix()->Exists(server::DataPaths(node).wal);
+  const bool is_new = !Env::Posix()->Exists(node::DataPaths(node).wal);
   if (options.serve_peers) {
-    RETURN_IF_ERROR(member::CheckPeerAutoTls(options.peer_tls, Env::Posix()));
+    RETURN_IF_ERROR(server::CheckPeerAutoTls(options.peer_tls, Env::Posix()));
     RETURN_IF_ERROR(CheckPortTls(
         options.peer_tls, options.tls, options.peer_urls,
         is_new ? node.initial_advertise_peer_urls : std::vector<std::string>(),
         loop.get(), logger));
   }
   if (is_new) RETURN_IF_ERROR(CheckInitialCluster(options));
-  return server::Auth::CheckOptions(node, {.env = Env::Posix(),
+  return node::Auth::CheckOptions(node, {.env = Env::Posix(),
                                            .loop = loop.get(),
                                            .logger = logger,
                                            .on_fatal = nullptr});

@@ -255,8 +255,8 @@ Status ServeGrpcProxy(GrpcProxyFlags* flags, const ProxyProcess& process,
   const auto clock = NewThreadedLoop("clock");
   ASSIGN_OR_RETURN(
       const std::unique_ptr<rpc::TlsContext> tls,
-      member::OpenTls(flags->tls, flags->shared_tls, urls,
-                      server::layout::FixturesOf(flags->data_dir, "proxy"),
+      server::OpenTls(flags->tls, flags->shared_tls, urls,
+                      node::layout::FixturesOf(flags->data_dir, "proxy"),
                       Env::Posix(), clock->WallNow(), logger));
   ASSIGN_OR_RETURN(
       const std::unique_ptr<rpc::TlsContext> member_tls,

@@ -55,7 +55,7 @@ Status Serve(const StratadOptions& options, Logger* logger,
              const std::function<bool()>& wait,
              const std::function<void(const Status&)>& on_fatal) {
   LogStart(options, logger);
-  member::ServerOptions server_options = options;
+  server::ServerOptions server_options = options;
   const std::unique_ptr<Env> env =
       NewStoreEnv({options.node.data_dir, options.node.wal_dir});
   server_options.env = env.get();
@@ -78,8 +78,8 @@ Status Serve(const StratadOptions& options, Logger* logger,
     });
   };
   CurrentAuditLog audit_log;
-  const StatusOr<std::unique_ptr<member::Server>> server =
-      member::StartWithStandby(
+  const StatusOr<std::unique_ptr<server::Server>> server =
+      server::StartWithStandby(
           std::move(server_options),
           {.logger = logger,
            .pause = pause,

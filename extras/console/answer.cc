@@ -38,14 +38,14 @@ std::string IdText(MemberId id) {
   return id == MemberId() ? "" : HexId(id.value());
 }
 
-std::string AlarmName(const server::AlarmRecord& alarm) {
+std::string AlarmName(const node::AlarmRecord& alarm) {
   return etcdserverpb::AlarmType_Name(
       static_cast<etcdserverpb::AlarmType>(alarm.type));
 }
 
 rpc::HttpRoute RoleRoute(
-    std::string path, Role role, server::Node* node,
-    std::function<void(const rpc::HttpRequest&, const server::KeptCredentials&,
+    std::string path, Role role, node::Node* node,
+    std::function<void(const rpc::HttpRequest&, const node::KeptCredentials&,
                        const rpc::HttpReply&)>
         serve) {
   return rpc::GetRoute(std::move(path), [role, node, serve = std::move(serve)](
@@ -53,7 +53,7 @@ rpc::HttpRoute RoleRoute(
                                             const rpc::HttpReply& reply) {
     if (role == Role::kAnyone) return serve(request, {}, reply);
     AwaitCredentials(
-        node, request, [=](const StatusOr<server::KeptCredentials>& caller) {
+        node, request, [=](const StatusOr<node::KeptCredentials>& caller) {
           const Status allowed = !caller.ok() ? caller.status()
                                  : role == Role::kRoot
                                      ? node->auth()->CheckRoot(caller->view())
@@ -66,12 +66,12 @@ rpc::HttpRoute RoleRoute(
 }
 
 void AwaitCredentials(
-    server::Node* node, const rpc::HttpRequest& request,
-    std::function<void(const StatusOr<server::KeptCredentials>&)> done) {
+    node::Node* node, const rpc::HttpRequest& request,
+    std::function<void(const StatusOr<node::KeptCredentials>&)> done) {
   const StatusOr<rpc::CallSettings> settings = rpc::ReadCallSettings(request);
   if (!settings.ok()) return done(settings.status());
   rpc::AwaitToken(node, settings->credentials(),
-                  [kept = server::KeptCredentials(settings->credentials()),
+                  [kept = node::KeptCredentials(settings->credentials()),
                    done = std::move(done)](const Status& status) {
                     if (!status.ok()) return done(status);
                     done(kept);

@@ -21,15 +21,15 @@ rpc::HttpResponse JsonTextAnswer(std::string json);
 double Seconds(Duration duration);
 int64_t UnixMillis(Timestamp time);  // rounded up
 std::string IdText(MemberId id);     // hexadecimal; empty for 0
-std::string AlarmName(const server::AlarmRecord& alarm);
+std::string AlarmName(const node::AlarmRecord& alarm);
 
 // The role that a route requires while auth is on.
 enum class Role { kAnyone, kUser, kRoot };
 
 // A route for GET. Refusals are the JSON gateway's.
 rpc::HttpRoute RoleRoute(
-    std::string path, Role role, server::Node* node,
-    std::function<void(const rpc::HttpRequest&, const server::KeptCredentials&,
+    std::string path, Role role, node::Node* node,
+    std::function<void(const rpc::HttpRequest&, const node::KeptCredentials&,
                        const rpc::HttpReply&)>
         serve);
 
@@ -37,7 +37,7 @@ rpc::HttpRoute RoleRoute(
 // can verify them (rpc/auth/await_token.h). As in the JSON gateway, a client
 // certificate identifies no user: it may be a proxy's.
 void AwaitCredentials(
-    server::Node* node, const rpc::HttpRequest& request,
-    std::function<void(const StatusOr<server::KeptCredentials>&)> done);
+    node::Node* node, const rpc::HttpRequest& request,
+    std::function<void(const StatusOr<node::KeptCredentials>&)> done);
 
 }  // namespace strata::console

@@ -17,17 +17,17 @@ constexpr size_t kMaxLeases = 200;
 
 using Peers = std::vector<rpc::peer::PeerStats>;
 
-Json DescribeAlarms(const std::vector<server::AlarmRecord>& alarms) {
+Json DescribeAlarms(const std::vector<node::AlarmRecord>& alarms) {
   Json list = Json::array();
-  for (const server::AlarmRecord& alarm : alarms) {
+  for (const node::AlarmRecord& alarm : alarms) {
     list.push_back(
         {{"member", IdText(alarm.member)}, {"type", AlarmName(alarm)}});
   }
   return list;
 }
 
-Json DescribeMember(const snapshot::MemberRecord& record, server::Node* node,
-                    const std::vector<server::FollowerState>& followers,
+Json DescribeMember(const snapshot::MemberRecord& record, node::Node* node,
+                    const std::vector<node::FollowerState>& followers,
                     const Peers& peers) {
   const bool is_self = record.id == node->member_id();
   Json member = {{"id", IdText(record.id)},
@@ -39,7 +39,7 @@ Json DescribeMember(const snapshot::MemberRecord& record, server::Node* node,
   if (!is_self && record.peer_urls.empty()) member["no_peer_port"] = true;
   if (is_self) member["version"] = node->level().ServerVersion();
   const auto follower =
-      std::ranges::find(followers, record.id, &server::FollowerState::id);
+      std::ranges::find(followers, record.id, &node::FollowerState::id);
   if (follower != followers.end() && !is_self) {
     member["match"] = follower->match.value();
     member["version"] = follower->version;
@@ -53,10 +53,10 @@ Json DescribeMember(const snapshot::MemberRecord& record, server::Node* node,
   return member;
 }
 
-Json DescribeCluster(server::Node* node,
-                     const std::vector<server::FollowerState>& followers,
+Json DescribeCluster(node::Node* node,
+                     const std::vector<node::FollowerState>& followers,
                      const Peers& peers) {
-  const server::ReplicatorStatus raft = node->replication();
+  const node::ReplicatorStatus raft = node->replication();
   const snapshot::Membership membership = node->membership();
   Json members = Json::array();
   for (const auto& [id, record] : membership.members) {
@@ -75,7 +75,7 @@ Json DescribeCluster(server::Node* node,
           {"members", std::move(members)}};
 }
 
-Json DescribeLeases(server::Node* node, std::vector<LeaseId> ids) {
+Json DescribeLeases(node::Node* node, std::vector<LeaseId> ids) {
   const size_t total = ids.size();
   ids.resize(std::min(total, kMaxLeases));
   const engine::LeaseTable& table = node->store()->leases();
@@ -95,20 +95,20 @@ Json DescribeLeases(server::Node* node, std::vector<LeaseId> ids) {
 
 }  // namespace
 
-std::vector<rpc::HttpRoute> ClusterRoutes(server::Node* node, Loop* worker,
+std::vector<rpc::HttpRoute> ClusterRoutes(node::Node* node, Loop* worker,
                                           std::function<Peers()> peers) {
   auto members = [node, peers = std::move(peers)](
-                     const rpc::HttpRequest&, const server::KeptCredentials&,
+                     const rpc::HttpRequest&, const node::KeptCredentials&,
                      const rpc::HttpReply& reply) {
     node->DescribeFollowers(
         [node, peers,
-         reply](const std::vector<server::FollowerState>& followers) {
+         reply](const std::vector<node::FollowerState>& followers) {
           reply(JsonAnswer(DescribeCluster(
               node, followers, peers == nullptr ? Peers() : peers())));
         });
   };
   auto leases = [node, worker](const rpc::HttpRequest&,
-                               const server::KeptCredentials& caller,
+                               const node::KeptCredentials& caller,
                                const rpc::HttpReply& reply) {
     worker->Post([node, caller, reply] {
       StatusOr<std::vector<LeaseId>> ids = rpc::ListLeases(node, caller.view());

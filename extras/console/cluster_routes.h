@@ -30,7 +30,7 @@ namespace strata::console {
 // `node` and `worker` outlive the routes. `peers`, which may be null, is called
 // on any thread.
 std::vector<rpc::HttpRoute> ClusterRoutes(
-    server::Node* node, Loop* worker,
+    node::Node* node, Loop* worker,
     std::function<std::vector<rpc::peer::PeerStats>()> peers);
 
 }  // namespace strata::console

@@ -56,11 +56,11 @@ rpc::HttpRoute ForOwnPage(rpc::HttpRoute route) {
 // The data that the page needs before any other request. Open to anyone.
 rpc::HttpResponse AnswerSession(
     const ConsoleOptions& options,
-    const StatusOr<server::KeptCredentials>& credentials) {
-  const server::Auth* const auth = options.node->auth();
+    const StatusOr<node::KeptCredentials>& credentials) {
+  const node::Auth* const auth = options.node->auth();
   std::string user;
   if (credentials.ok()) {
-    const StatusOr<server::Caller> caller = auth->Identify(credentials->view());
+    const StatusOr<node::Caller> caller = auth->Identify(credentials->view());
     if (caller.ok()) user = caller->user;
   }
   return JsonAnswer({{"auth", auth->store().enabled()},
@@ -103,7 +103,7 @@ std::vector<rpc::HttpRoute> ConsoleRoutes(
         AwaitCredentials(
             options.node, request,
             [options,
-             reply](const StatusOr<server::KeptCredentials>& credentials) {
+             reply](const StatusOr<node::KeptCredentials>& credentials) {
               reply(AnswerSession(options, credentials));
             });
       }));

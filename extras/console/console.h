@@ -16,7 +16,7 @@ inline constexpr char kConsolePath[] = "/console";
 
 struct ConsoleOptions {
   // All outlive the routes.
-  server::Node* node = nullptr;
+  node::Node* node = nullptr;
   Loop* worker = nullptr;  // reads keys
   Recorder* recorder = nullptr;
   // For the other members; null: there are none.

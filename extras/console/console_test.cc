@@ -317,10 +317,10 @@ class ConsoleBudgetTest : public ConsoleTest {
   }
 
   const std::string key_ = "/registry/secrets/shop/login";
-  const std::shared_ptr<server::Budget> budget_ =
-      std::make_shared<server::Budget>(4 << 20);
-  std::shared_ptr<server::ConnectionBudget> account_ =
-      std::make_shared<server::ConnectionBudget>(budget_);
+  const std::shared_ptr<node::Budget> budget_ =
+      std::make_shared<node::Budget>(4 << 20);
+  std::shared_ptr<node::ConnectionBudget> account_ =
+      std::make_shared<node::ConnectionBudget>(budget_);
 };
 
 TEST_F(ConsoleBudgetTest, ACostlyValueIsShownWithoutDecodingIt) {
@@ -335,15 +335,15 @@ TEST_F(ConsoleBudgetTest, ACostlyValueIsShownWithoutDecodingIt) {
   EXPECT_EQ(Show("history").at("changes").size(), 2U);
   EXPECT_EQ(budget_->used(), 0U);
 
-  account_ = std::make_shared<server::ConnectionBudget>(
-      std::make_shared<server::Budget>(256 << 20));
+  account_ = std::make_shared<node::ConnectionBudget>(
+      std::make_shared<node::Budget>(256 << 20));
   EXPECT_TRUE(Has(Show("patch").at("patch"), "+type: new"));
   EXPECT_EQ(Show("patch").at("undo"), "revert");
 }
 
 TEST_F(ConsoleBudgetTest, AnOrdinaryValueIsShownEvenIfTheBudgetIsExhausted) {
   Edit(20);
-  server::CallBudget others(account_);
+  node::CallBudget others(account_);
   others.Settle(2 * budget_->limit());
   EXPECT_TRUE(Has(Show("patch").at("patch"), "+type: new"));
   EXPECT_TRUE(Has(Show("value").at("text"), "type: new"));

@@ -42,7 +42,7 @@ bool Decoder::Reserve(uint64_t bytes) {
 
 StatusOr<nlohmann::json> Decoder::ParseRequest(const std::string& body) {
   if (!Reserve(readable::MemoryToParseJson(body)))
-    return server::OutOfMemoryError();
+    return node::OutOfMemoryError();
   // This avoids our order-preserving Json type, whose parser copies nested
   // values recursively, and searches all earlier fields for each new one.
   auto json = nlohmann::json::parse(body, nullptr, /*allow_exceptions=*/false);

@@ -27,7 +27,7 @@ namespace strata::console {
 class Decoder {
  public:
   // If `account` is null, the memory is not limited.
-  explicit Decoder(std::shared_ptr<server::ConnectionBudget> account)
+  explicit Decoder(std::shared_ptr<node::ConnectionBudget> account)
       : budget_(std::move(account)) {}
 
   // Fails unless `body` is a JSON object.
@@ -48,7 +48,7 @@ class Decoder {
  private:
   bool Reserve(uint64_t bytes);
 
-  server::CallBudget budget_;
+  node::CallBudget budget_;
   uint64_t kept_bytes_ = 0;  // memory for the results returned so far
 };
 

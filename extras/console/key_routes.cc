@@ -281,10 +281,10 @@ StatusOr<Reading> ForChanges(const Question& question,
 }
 
 // Reads as the API's Range does (rpc/api/kv_service.cc).
-StatusOr<Json> ReadFor(const server::Credentials& credentials,
-                       const Reading& reading, server::Auth* auth,
+StatusOr<Json> ReadFor(const node::Credentials& credentials,
+                       const Reading& reading, node::Auth* auth,
                        Decoder* decoder) {
-  ASSIGN_OR_RETURN(const server::Access access, auth->AccessOf(credentials));
+  ASSIGN_OR_RETURN(const node::Access access, auth->AccessOf(credentials));
   // As in the API, a request for all keys starts at "\0".
   const std::string key =
       reading.key.empty() ? std::string(1, '\0') : reading.key;
@@ -303,8 +303,8 @@ StatusOr<Reading> ReadingOf(Understand understand, const std::string& body,
 }
 
 StatusOr<Json> Answer(Understand understand,
-                      const server::Credentials& credentials,
-                      const std::string& body, server::Node* node,
+                      const node::Credentials& credentials,
+                      const std::string& body, node::Node* node,
                       Decoder* decoder) {
   RETURN_IF_ERROR(rpc::CheckLocalCopy(*node));
   ASSIGN_OR_RETURN(const Reading reading,
@@ -317,8 +317,8 @@ StatusOr<Json> Answer(Understand understand,
 class KeyExchange : public rpc::HttpHandler,
                     public std::enable_shared_from_this<KeyExchange> {
  public:
-  KeyExchange(Understand understand, server::Node* node,
-              std::shared_ptr<server::ReadPool> pool, rpc::HttpRequest request,
+  KeyExchange(Understand understand, node::Node* node,
+              std::shared_ptr<node::ReadPool> pool, rpc::HttpRequest request,
               std::shared_ptr<rpc::HttpSink> sink)
       : understand_(understand),
         node_(node),
@@ -336,16 +336,16 @@ class KeyExchange : public rpc::HttpHandler,
   void OnBodyEnd() override {
     if (refused_) {
       return sink_->Reply(
-          rpc::GatewayError(server::OutOfMemoryError(), node_->level()));
+          rpc::GatewayError(node::OutOfMemoryError(), node_->level()));
     }
     AwaitCredentials(node_, request_,
                      [self = shared_from_this()](
-                         const StatusOr<server::KeptCredentials>& caller) {
+                         const StatusOr<node::KeptCredentials>& caller) {
                        self->pool_->Add(
                            self->request_.account.get(), [self, caller] {
                              if (!self->gone_)
                                self->sink_->Reply(self->Serve(caller));
-                             return server::ReadPool::Next::kDone;
+                             return node::ReadPool::Next::kDone;
                            });
                      });
   }
@@ -357,7 +357,7 @@ class KeyExchange : public rpc::HttpHandler,
   // still accounted for, because the HTTP transport then counts it against the
   // clients' memory budget.
   rpc::HttpResponse Serve(
-      const StatusOr<server::KeptCredentials>& caller) const {
+      const StatusOr<node::KeptCredentials>& caller) const {
     Decoder decoder(request_.account);
     const StatusOr<Json> answer =
         caller.ok()
@@ -368,12 +368,12 @@ class KeyExchange : public rpc::HttpHandler,
   }
 
   const Understand understand_;
-  server::Node* const node_;
+  node::Node* const node_;
   // Shared because the wait for a token may outlast the route.
-  const std::shared_ptr<server::ReadPool> pool_;
+  const std::shared_ptr<node::ReadPool> pool_;
   const rpc::HttpRequest request_;
   const std::shared_ptr<rpc::HttpSink> sink_;
-  server::CallBudget body_budget_;
+  node::CallBudget body_budget_;
   std::string body_;
   // Set if the request's body does not fit into the clients' memory budget.
   bool refused_ = false;
@@ -381,8 +381,8 @@ class KeyExchange : public rpc::HttpHandler,
 };
 
 rpc::HttpRoute Route(std::string path, Understand understand,
-                     server::Node* node,
-                     const std::shared_ptr<server::ReadPool>& pool) {
+                     node::Node* node,
+                     const std::shared_ptr<node::ReadPool>& pool) {
   return {std::move(path), kMaxKeyBodyBytes,
           [=](rpc::HttpRequest request, std::shared_ptr<rpc::HttpSink> sink) {
             return std::make_shared<KeyExchange>(
@@ -392,9 +392,9 @@ rpc::HttpRoute Route(std::string path, Understand understand,
 
 }  // namespace
 
-std::vector<rpc::HttpRoute> KeyRoutes(server::Node* node, Loop* worker) {
+std::vector<rpc::HttpRoute> KeyRoutes(node::Node* node, Loop* worker) {
   const auto pool =
-      std::make_shared<server::ReadPool>(std::vector<Loop*>{worker});
+      std::make_shared<node::ReadPool>(std::vector<Loop*>{worker});
   return {Route("/console/keys", ForLevel, node, pool),
           Route("/console/search", ForSearch, node, pool),
           Route("/console/history", ForKey<ReadHistory>, node, pool),

@@ -39,6 +39,6 @@ namespace strata::console {
 // Nodes, Pods and the like unread.
 //
 // `node` and `worker` outlive the routes.
-std::vector<rpc::HttpRoute> KeyRoutes(server::Node* node, Loop* worker);
+std::vector<rpc::HttpRoute> KeyRoutes(node::Node* node, Loop* worker);
 
 }  // namespace strata::console

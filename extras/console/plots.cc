@@ -74,7 +74,7 @@ void ReadCalls(const rpc::CallObserver* calls, PlotReading* reading) {
                        {"sent", sent}};
 }
 
-void ReadRequestTimes(const server::RequestTimes& times,
+void ReadRequestTimes(const node::RequestTimes& times,
                       const rpc::CallObserver* calls, PlotReading* reading) {
   const rpc::CallStats* const ranges =
       calls == nullptr ? nullptr : calls->Find("etcdserverpb.KV", "Range");
@@ -83,7 +83,7 @@ void ReadRequestTimes(const server::RequestTimes& times,
     AddHistogram(times.ReadTxns(ok), &reads);
     if (ranges != nullptr) AddHistogram(ranges->took(ok), &reads);
   }
-  for (const server::RequestTimes::Value& value : times.Proposed()) {
+  for (const node::RequestTimes::Value& value : times.Proposed()) {
     if (IsWrite(value.kind)) AddHistogram(value.took, &writes);
   }
   reading->latencies = {{"read", reads}, {"write", writes}};
@@ -91,10 +91,10 @@ void ReadRequestTimes(const server::RequestTimes& times,
 
 }  // namespace
 
-PlotReading ReadPlotted(Time now, server::Node* node,
+PlotReading ReadPlotted(Time now, node::Node* node,
                         const rpc::CallObserver* calls,
                         const std::vector<rpc::peer::PeerStats>& peers) {
-  const server::NodeStats stats = node->stats();
+  const node::NodeStats stats = node->stats();
   const engine::BackendSizes sizes = node->store()->Sizes();
   const engine::WatchCounters watches = node->watch_hub()->counters();
   const ProcessStats process = ReadProcessStats();
@@ -106,7 +106,7 @@ PlotReading ReadPlotted(Time now, server::Node* node,
   gauge("file", sizes.file_bytes);
   gauge("quota",
         stats.quota_bytes > 0
-            ? static_cast<double>(server::QuotaRoom::Used(*node->store())) /
+            ? static_cast<double>(node::QuotaRoom::Used(*node->store())) /
                   stats.quota_bytes
             : kUnknown);
   gauge("keys", stats.store.keys);

@@ -34,7 +34,7 @@ struct PlotReading {
 };
 
 // Reads the sources of /metrics. `calls` may be null. Any thread.
-PlotReading ReadPlotted(Time now, server::Node* node,
+PlotReading ReadPlotted(Time now, node::Node* node,
                         const rpc::CallObserver* calls,
                         const std::vector<rpc::peer::PeerStats>& peers);
 

@@ -10,7 +10,7 @@
 namespace strata::console {
 namespace {
 
-Json DescribePrefix(const server::PrefixUsage& usage) {
+Json DescribePrefix(const node::PrefixUsage& usage) {
   return {{"prefix", EncodeBase64(usage.prefix)},
           {"keys", usage.keys},
           {"bytes", usage.live_bytes},
@@ -19,15 +19,15 @@ Json DescribePrefix(const server::PrefixUsage& usage) {
           {"estimated", usage.estimated}};
 }
 
-Json DescribePrefixes(server::UsageReport report) {
+Json DescribePrefixes(node::UsageReport report) {
   Json largest = Json::array();
   for (const auto& usage : report.largest) {
     largest.push_back(DescribePrefix(usage));
     largest.back()["kept_bytes"] = usage.kept_bytes;
   }
   Json limited = Json::array();
-  for (const server::PrefixUsage& usage : report.limited) {
-    const server::PrefixLimit limit = report.limits.prefixes[usage.prefix];
+  for (const node::PrefixUsage& usage : report.limited) {
+    const node::PrefixLimit limit = report.limits.prefixes[usage.prefix];
     limited.push_back(DescribePrefix(usage));
     limited.back().update({{"max_bytes", limit.bytes},
                            {"max_keys", limit.keys},
@@ -52,13 +52,13 @@ Json DescribePrefixes(server::UsageReport report) {
 
 }  // namespace
 
-rpc::HttpRoute PrefixRoute(server::Node* node) {
+rpc::HttpRoute PrefixRoute(node::Node* node) {
   return RoleRoute(
       "/console/prefixes", Role::kRoot, node,
-      [node](const rpc::HttpRequest&, const server::KeptCredentials& caller,
+      [node](const rpc::HttpRequest&, const node::KeptCredentials& caller,
              const rpc::HttpReply& reply) {
         node->tenants()->Measure([node, caller,
-                                  reply](StatusOr<server::UsageReport> report) {
+                                  reply](StatusOr<node::UsageReport> report) {
           // The caller may have lost the role during the scan.
           const Status status = report.ok()
                                     ? node->auth()->CheckRoot(caller.view())

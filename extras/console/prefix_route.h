@@ -19,6 +19,6 @@ namespace strata::console {
 // Each of "prefixes" also has "kept_bytes", without those of longer rules.
 //
 // `node` outlives the route.
-rpc::HttpRoute PrefixRoute(server::Node* node);
+rpc::HttpRoute PrefixRoute(node::Node* node);
 
 }  // namespace strata::console

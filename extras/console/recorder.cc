@@ -21,7 +21,7 @@ constexpr Duration kTick = std::chrono::seconds(1);
 constexpr uint64_t kTicksPerPoint = PlotHistory::kPeriod / kTick;
 constexpr size_t kMaxClients = 50;
 
-Json DescribeCaller(const server::CallerUsage& usage) {
+Json DescribeCaller(const node::CallerUsage& usage) {
   return {{"caller", usage.caller},
           {"address", usage.address},
           {"requests", usage.requests},
@@ -42,7 +42,7 @@ Json DescribeCaller(const server::CallerUsage& usage) {
 
 // Like /metrics, this omits the URL and the error: the peer port needs no
 // login.
-Json DescribeArchive(const server::ArchiveStats& stats, int64_t wall_now) {
+Json DescribeArchive(const node::ArchiveStats& stats, int64_t wall_now) {
   const auto age = [&](int64_t time) {
     return time == 0 ? Json() : Json(Seconds(Duration(wall_now - time)));
   };
@@ -92,7 +92,7 @@ void Recorder::Tick() {
 }
 
 void Recorder::ObserveCluster() {
-  const server::ReplicatorStatus raft = options_.node->replication();
+  const node::ReplicatorStatus raft = options_.node->replication();
   ClusterState state = {.term = raft.term,
                         .leader = raft.leader,
                         .membership = options_.node->membership(),
@@ -113,7 +113,7 @@ void Recorder::ObserveRejoin() {
     timeline_->Add(
         options_.loop->Now() - age, "step", options_.node->member_id(),
         std::string(
-            server::rejoin::kStepNames[static_cast<size_t>(event.step)]));
+            node::rejoin::kStepNames[static_cast<size_t>(event.step)]));
   }
 }
 
@@ -141,9 +141,9 @@ void Recorder::Describe(Report report, uint64_t from,
 // A member whose node's loop hangs does not respond, and so is not healthy.
 void Recorder::DescribeStatus(const rpc::HttpReply& reply) {
   ObserveCluster();
-  server::Node* const node = options_.node;
+  node::Node* const node = options_.node;
   const engine::Store& store = *node->store();
-  const server::NodeStats stats = node->stats();
+  const node::NodeStats stats = node->stats();
   Json status = {
       {"strata", kVersion},
       {"git_sha", SourceCommit()},
@@ -155,10 +155,10 @@ void Recorder::DescribeStatus(const rpc::HttpReply& reply) {
       {"keys", stats.store.keys},
       {"in_use", store.Sizes().in_use_bytes},
       {"saved", store.Sizes().saved_bytes},
-      {"quota_used", server::QuotaRoom::Used(store)},
+      {"quota_used", node::QuotaRoom::Used(store)},
       {"quota", stats.quota_bytes},
       {"watchers", node->watch_hub()->counters().watcher_total},
-      {"disk_full", server::IsLocalDiskFull(node->CheckDiskSpace())},
+      {"disk_full", node::IsLocalDiskFull(node->CheckDiskSpace())},
       {"damaged", store.scrub_stats().faults > 0 || !node->CheckDamage().ok()},
       {"installing", stats.installing},
       {"rejoining",
@@ -175,17 +175,17 @@ void Recorder::DescribeStatus(const rpc::HttpReply& reply) {
   }
   node->DescribeFollowers(
       [node, reply, status = std::move(status)](
-          const std::vector<server::FollowerState>& followers) mutable {
+          const std::vector<node::FollowerState>& followers) mutable {
         // Read together with the followers' indexes, so that the differences
         // hold.
-        const server::ReplicatorStatus raft = node->replication();
+        const node::ReplicatorStatus raft = node->replication();
         status["leader"] = IdText(raft.leader);
         status["term"] = raft.term.value();
         status["last"] = raft.last_index.value();
         status["committed"] = raft.committed.value();
         status["applied"] = node->store()->applied().value();
         Json& match = status["match"] = Json::object();
-        for (const server::FollowerState& follower : followers) {
+        for (const node::FollowerState& follower : followers) {
           match[IdText(follower.id)] = follower.match.value();
         }
         reply(JsonAnswer(status));

@@ -23,12 +23,12 @@ class Timeline;     // extras/console/timeline.h
 
 struct RecorderOptions {
   // Both must be usable until Stop.
-  server::Node* node = nullptr;
+  node::Node* node = nullptr;
   Loop* loop = nullptr;  // not the node's
   // Statistics of the other members; null if there are none.
   std::function<std::vector<rpc::peer::PeerStats>()> peers = nullptr;
-  const server::rejoin::Progress* rejoin = nullptr;  // null: no --auto-rejoin
-  std::function<server::ArchiveStats()> archive = nullptr;  // null: none
+  const node::rejoin::Progress* rejoin = nullptr;  // null: no --auto-rejoin
+  std::function<node::ArchiveStats()> archive = nullptr;  // null: none
   const StepBoard* steps = nullptr;  // null: none are shown
 };
 
@@ -49,7 +49,7 @@ class Recorder {
     kPlots,     // PlotHistory::Describe, and "run"
     kTimeline,  // Timeline::Describe
     // {"callers":[{"caller":"user:ann","address":"10.0.0.7","requests":5,...}]}
-    // with the fields of server::CallerUsage; its time is in "seconds".
+    // with the fields of node::CallerUsage; its time is in "seconds".
     kClients,
   };
 
@@ -81,9 +81,9 @@ class Recorder {
   const std::unique_ptr<PlotHistory> plots_;
   const std::unique_ptr<Timeline> timeline_;
   uint64_t ticks_ = 0;
-  server::rejoin::Progress::Event last_step_;  // that the timeline has seen
+  node::rejoin::Progress::Event last_step_;  // that the timeline has seen
 
-  server::Tasks tasks_;
+  node::Tasks tasks_;
 };
 
 }  // namespace strata::console

@@ -106,7 +106,7 @@ rpc::FetchRequest PeerRequest(std::string path) {
 // which may outlive the routes. Thread-safe.
 class Forwarder : public std::enable_shared_from_this<Forwarder> {
  public:
-  Forwarder(server::Node* node, rpc::HttpClient* client)
+  Forwarder(node::Node* node, rpc::HttpClient* client)
       : node_(node), client_(client) {}
 
   void Forward(const ReportPath& path, const ReportQuery& query,
@@ -160,7 +160,7 @@ class Forwarder : public std::enable_shared_from_this<Forwarder> {
     if (--in_flight_[member] == 0) in_flight_.erase(member);
   }
 
-  server::Node* const node_;
+  node::Node* const node_;
   rpc::HttpClient* const client_;
   Mutex mutex_;
   std::map<MemberId, int> in_flight_ GUARDED_BY(mutex_);
@@ -168,12 +168,12 @@ class Forwarder : public std::enable_shared_from_this<Forwarder> {
 
 // Without a `forwarder`, only this member's report is served.
 rpc::HttpRoute ReportRoute(const std::string& prefix, const ReportPath& path,
-                           Role role, server::Node* node, Recorder* recorder,
+                           Role role, node::Node* node, Recorder* recorder,
                            const std::shared_ptr<Forwarder>& forwarder) {
   return RoleRoute(
       prefix + path.path, role, node,
       [=](const rpc::HttpRequest& request,
-          const server::KeptCredentials& caller, const rpc::HttpReply& reply) {
+          const node::KeptCredentials& caller, const rpc::HttpReply& reply) {
         const auto query = ParseReportQuery(request, node->member_id());
         if (!query.ok()) {
           reply(rpc::TextError(400, query.status().message()));
@@ -189,7 +189,7 @@ rpc::HttpRoute ReportRoute(const std::string& prefix, const ReportPath& path,
 
 }  // namespace
 
-std::vector<rpc::HttpRoute> ReportRoutes(server::Node* node, Recorder* recorder,
+std::vector<rpc::HttpRoute> ReportRoutes(node::Node* node, Recorder* recorder,
                                          rpc::HttpClient* peer_client) {
   const auto forwarder = std::make_shared<Forwarder>(node, peer_client);
   std::vector<rpc::HttpRoute> routes;
@@ -200,7 +200,7 @@ std::vector<rpc::HttpRoute> ReportRoutes(server::Node* node, Recorder* recorder,
   return routes;
 }
 
-std::vector<rpc::HttpRoute> PeerReportRoutes(server::Node* node,
+std::vector<rpc::HttpRoute> PeerReportRoutes(node::Node* node,
                                              Recorder* recorder) {
   std::vector<rpc::HttpRoute> routes;
   for (const ReportPath& path : kReportPaths) {

@@ -25,11 +25,11 @@
 namespace strata::console {
 
 // For the client ports. `peer_client` is null if there are no other members.
-std::vector<rpc::HttpRoute> ReportRoutes(server::Node* node, Recorder* recorder,
+std::vector<rpc::HttpRoute> ReportRoutes(node::Node* node, Recorder* recorder,
                                          rpc::HttpClient* peer_client);
 
 // For the peer port: the same paths below /strata.
-std::vector<rpc::HttpRoute> PeerReportRoutes(server::Node* node,
+std::vector<rpc::HttpRoute> PeerReportRoutes(node::Node* node,
                                              Recorder* recorder);
 
 }  // namespace strata::console

@@ -42,10 +42,10 @@ Json DescribeRules(const engine::Store& store) {
 
 }  // namespace
 
-rpc::HttpRoute RuleRoute(server::Node* node, Loop* worker) {
+rpc::HttpRoute RuleRoute(node::Node* node, Loop* worker) {
   return RoleRoute(
       "/console/rules", Role::kRoot, node,
-      [node, worker](const rpc::HttpRequest&, const server::KeptCredentials&,
+      [node, worker](const rpc::HttpRequest&, const node::KeptCredentials&,
                      const rpc::HttpReply& reply) {
         // The oldest times may have to be read from the disk.
         worker->Post([node, reply] {

@@ -18,6 +18,6 @@ namespace strata::console {
 // milliseconds, and missing if it is unknown.
 //
 // `node` and `worker` outlive the route.
-rpc::HttpRoute RuleRoute(server::Node* node, Loop* worker);
+rpc::HttpRoute RuleRoute(node::Node* node, Loop* worker);
 
 }  // namespace strata::console

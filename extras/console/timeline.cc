@@ -70,7 +70,7 @@ void Timeline::CompareMembers(const ClusterState& before, Time now) {
 void Timeline::CompareAlarms(const ClusterState& before, Time now) {
   const auto add_missing = [&](const char* kind, const ClusterState& from,
                                const ClusterState& in) {
-    for (const server::AlarmRecord& alarm : from.alarms) {
+    for (const node::AlarmRecord& alarm : from.alarms) {
       if (std::ranges::count(in.alarms, alarm) > 0) continue;
       Add(now, kind, alarm.member, AlarmName(alarm));
     }

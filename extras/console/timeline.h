@@ -20,7 +20,7 @@ struct ClusterState {
   Term term = {};
   MemberId leader = {};
   snapshot::Membership membership = {};
-  std::vector<server::AlarmRecord> alarms = {};
+  std::vector<node::AlarmRecord> alarms = {};
   std::set<MemberId> connected = {};
 };
 

@@ -68,7 +68,7 @@ rpc::StreamMethod MemberListMethod(client::Channel* channel,
                                    const AdvertiseOptions& options) {
   return rpc::MakeLongCall<etcdserverpb::MemberListRequest>(
       "/etcdserverpb.Cluster/MemberList",
-      [channel, options](const server::Credentials& credentials,
+      [channel, options](const node::Credentials& credentials,
                          const etcdserverpb::MemberListRequest&,
                          rpc::Reply reply) {
         if (options.prefix.empty()) {

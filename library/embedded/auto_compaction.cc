@@ -45,8 +45,8 @@ constexpr uint64_t kQuotaSlackShare = 16;
 AutoCompaction::AutoCompaction(const AutoCompactionOptions& keep, Deps deps)
     : keep_(keep),
       deps_(std::move(deps)),
-      times_path_(JoinPath(deps_.member_dir, server::layout::kRetention)),
-      sizes_path_(JoinPath(deps_.member_dir, server::layout::kHistorySizes)),
+      times_path_(JoinPath(deps_.member_dir, node::layout::kRetention)),
+      sizes_path_(JoinPath(deps_.member_dir, node::layout::kHistorySizes)),
       age_(deps_.node->store(), keep.keep_age, OrStderr(deps_.logger)),
       times_(keep.keep_age),
       sizes_(deps_.node->store(), static_cast<uint64_t>(keep.keep_bytes)),
@@ -112,7 +112,7 @@ void AutoCompaction::Sample() {
   const engine::Store* const store = deps_.node->store();
   // Read before the clock: the revision must not be newer than its time.
   const Revision revision = store->revision();
-  if (revision == Revision(1) || server::TimeOfRevision(*store, revision)) {
+  if (revision == Revision(1) || node::TimeOfRevision(*store, revision)) {
     return;
   }
   const std::optional<int64_t> now = deps_.node->CheckedWallNow();
@@ -208,7 +208,7 @@ Revision AutoCompaction::ExpiredByTimes(int64_t wall_now) {
 uint64_t AutoCompaction::LiveBytes() const {
   const engine::Store* const store = deps_.node->store();
   return INT64_MAX -
-         server::QuotaRoom(INT64_MAX, store).Left(store->memtable_bytes());
+         node::QuotaRoom(INT64_MAX, store).Left(store->memtable_bytes());
 }
 
 // By an eighth, or by half of what the quota had left.
@@ -217,7 +217,7 @@ bool AutoCompaction::HasGrown() {
   const uint64_t live = LiveBytes();
   least_bytes_ = std::min(least_bytes_, live);
   const uint64_t left =
-      server::QuotaRoom(deps_.quota_bytes, store).Left(store->memtable_bytes());
+      node::QuotaRoom(deps_.quota_bytes, store).Left(store->memtable_bytes());
   return live - least_bytes_ >=
          std::min(left,
                   std::max(least_bytes_ / kGrowthShare, kLeastGrowthBytes));
@@ -303,7 +303,7 @@ Status AutoCompaction::Compact(Revision revision) {
   Status status;
   deps_.node_loop->RunUntilDone(&done, [&] {
     deps_.node->Propose(&request,
-                        [&](const StatusOr<server::ApplyResult>& result) {
+                        [&](const StatusOr<node::ApplyResult>& result) {
                           status = result.status();
                           done = true;
                         });

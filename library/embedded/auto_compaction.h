@@ -33,7 +33,7 @@ class AutoCompaction {
   // All outlive this object.
   struct Deps {
     const Db* db = nullptr;
-    server::Node* node = nullptr;
+    node::Node* node = nullptr;
     CombiningLoop* node_loop = nullptr;
     Env* env = nullptr;
     std::string member_dir = {};
@@ -101,7 +101,7 @@ class AutoCompaction {
   const std::string sizes_path_;
 
   // Bound to loop_ until Finish.
-  server::HistoryAge age_;
+  node::HistoryAge age_;
   RevisionTimes times_;
   HistorySizes sizes_;
   uint64_t unsaved_size_bytes_ = 0;  // that sizes_ has read since it was saved

@@ -133,7 +133,7 @@ Status CheckDbOptions(const DbOptions& options) {
   // The lower bound leaves space for the store's own requests.
   RETURN_IF_ERROR(
       Require(options.max_request_bytes >= 1024 &&
-                  options.max_request_bytes <= server::kMaxProposalBytes,
+                  options.max_request_bytes <= node::kMaxProposalBytes,
               "max_request_bytes", "from 1 KiB to 512 MiB"));
   RETURN_IF_ERROR(Require(options.max_txn_ops > 0, "max_txn_ops", "positive"));
   RETURN_IF_ERROR(Require(options.index_value_bytes.value_or(0) <= UINT16_MAX,
@@ -170,7 +170,7 @@ engine::CacheBudget* ProcessCacheBudget() {
 }
 
 // The files of an in-memory store are in an Env of its own.
-void KeepInMemory(server::NodeOptions* node) {
+void KeepInMemory(node::NodeOptions* node) {
   node->data_dir = "/memory";
   node->backend = BackendKind::kBtree;
   node->durability = {};
@@ -185,7 +185,7 @@ void KeepInMemory(server::NodeOptions* node) {
 
 }  // namespace
 
-StatusOr<bool> HasStore(Env* env, const server::DataPaths& paths) {
+StatusOr<bool> HasStore(Env* env, const node::DataPaths& paths) {
   const Status listed = env->List(paths.wal).status();
   if (!listed.ok() && listed.code() != Code::kNotFound) return listed;
   if (Wal::Exists(env, paths.wal)) return true;
@@ -216,7 +216,7 @@ DbOptions WithDefaultLimits(DbOptions options) {
   return options;
 }
 
-void KeepLogShort(server::NodeOptions* node) {
+void KeepLogShort(node::NodeOptions* node) {
   node->wal_segment_bytes = kLogSegmentBytes;
   node->snapshot_bytes = 2 * kLogSegmentBytes;
   node->snapshot_count = kSnapshotEntries;
@@ -224,7 +224,7 @@ void KeepLogShort(server::NodeOptions* node) {
   node->max_wals = 1;
 }
 
-Status CheckExistence(Env* env, const server::NodeOptions& node,
+Status CheckExistence(Env* env, const node::NodeOptions& node,
                       const DbOptions& options) {
   if (env->Exists(node.data_dir) &&
       env->Open(node.data_dir, OpenMode::kReadOnly).ok()) {
@@ -235,7 +235,7 @@ Status CheckExistence(Env* env, const server::NodeOptions& node,
   Status page_size = CheckPageSize(options);
   if (options.create_if_missing && !options.error_if_exists && page_size.ok())
     return Status::Ok();
-  ASSIGN_OR_RETURN(const bool exists, HasStore(env, server::DataPaths(node)));
+  ASSIGN_OR_RETURN(const bool exists, HasStore(env, node::DataPaths(node)));
   if (exists && options.error_if_exists) {
     return Status(Code::kAlreadyExists,
                   node.data_dir +
@@ -249,7 +249,7 @@ Status CheckExistence(Env* env, const server::NodeOptions& node,
                        "DbOptions::create_if_missing");
 }
 
-StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
+StatusOr<node::NodeOptions> ToNodeOptions(const std::string& directory,
                                             const DbOptions& options) {
   if (!options.in_memory && (directory.empty() || directory.contains('\0'))) {
     return InvalidArgumentError(
@@ -257,7 +257,7 @@ StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
   }
   RETURN_IF_ERROR(CheckDbOptions(options));
   ASSIGN_OR_RETURN(std::string absolute, AbsolutePath(options.env, directory));
-  server::NodeOptions node{
+  node::NodeOptions node{
       .name = options.name,
       .data_dir = std::move(absolute),
       .level = options.level,

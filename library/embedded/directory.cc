@@ -17,10 +17,10 @@ namespace {
 constexpr Duration kFirstLockPoll = std::chrono::milliseconds(1);
 constexpr Duration kLongestLockPoll = std::chrono::milliseconds(50);
 
-server::DataPaths PathsOf(const std::string& directory) {
-  server::NodeOptions node;
+node::DataPaths PathsOf(const std::string& directory) {
+  node::NodeOptions node;
   node.data_dir = directory;
-  return server::DataPaths(node);
+  return node::DataPaths(node);
 }
 
 // Empty if the file cannot be read, unless a shortage is the reason.
@@ -58,8 +58,8 @@ StatusOr<std::string> DescribeForeignStore(Env* env,
 }
 
 Status RefuseForeignStore(Env* env, const std::string& directory) {
-  RETURN_IF_ERROR(server::CheckNotGroup(env, directory));
-  const server::DataPaths paths = PathsOf(directory);
+  RETURN_IF_ERROR(node::CheckNotGroup(env, directory));
+  const node::DataPaths paths = PathsOf(directory);
   if (env->Exists(paths.wal) || env->Exists(paths.snap)) return Status::Ok();
   ASSIGN_OR_RETURN(const std::string found,
                    DescribeForeignStore(env, directory));
@@ -125,7 +125,7 @@ Status OpenWhenFree(const std::string& directory, const DbOptions& options,
 
 Status ExcludeOtherCreators(Env* env, const std::string& directory,
                             const std::function<Status()>& try_open) {
-  const std::string path = JoinPath(directory, server::layout::kCreationLock);
+  const std::string path = JoinPath(directory, node::layout::kCreationLock);
   if (env->Exists(PathsOf(directory).snap) && !env->Exists(path))
     return try_open();
   // The open explains better why a directory cannot be used.

@@ -13,7 +13,7 @@ StatusOr<EraseResult> NodeDb::EraseCompacted(const EraseWatch& progress) {
   const Call call(calls());
   if (call.refused()) return StoreClosedError();
   if (InCallback()) return WouldDeadlock("EraseCompacted");
-  const std::unique_ptr<server::Erasure> erasure = node_->NewErasure();
+  const std::unique_ptr<node::Erasure> erasure = node_->NewErasure();
   if (archive_ != nullptr) erasure->SetArchive(archive_->NewUpload());
   Reply<bool> never;
   for (;; never.WaitFor(kPoll)) {

@@ -18,7 +18,7 @@
 namespace strata::embed {
 namespace {
 
-using WeakStore = std::weak_ptr<const server::ReadOnlyStore>;
+using WeakStore = std::weak_ptr<const node::ReadOnlyStore>;
 
 Status CheckIntact(const WeakStore& weak) {
   const auto store = weak.lock();

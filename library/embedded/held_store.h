@@ -27,7 +27,7 @@ class HeldStore {
   const engine::Store& operator*() const { return *store_; }
   const engine::Store* operator->() const { return store_; }
   // REQUIRES: the store is read-only
-  const server::ReadOnlyStore& read_only() const { return **read_only_; }
+  const node::ReadOnlyStore& read_only() const { return **read_only_; }
 
   // The views and iterators that these return may outlive the read, and even
   // the Db that owns `pins` and `calls`. REQUIRES: the caller holds a Call,

@@ -57,8 +57,8 @@ StatusOr<LeaseStatus> NodeDb::GetLease(LeaseId id) const {
 }
 
 StatusOr<LeaseStatus> NodeDb::GetReplicatedLease(LeaseId id) const {
-  ASSIGN_OR_RETURN(server::LeaseDescription lease,
-                   Await<StatusOr<server::LeaseDescription>>(
+  ASSIGN_OR_RETURN(node::LeaseDescription lease,
+                   Await<StatusOr<node::LeaseDescription>>(
                        "GetLease", [&](const auto& reply) {
                          node_->DescribeLease(id, /*with_keys=*/true, reply);
                        }));

@@ -38,8 +38,8 @@ Status CheckStoreIsNotLost(archive::Service* archive,
 
 }  // namespace
 
-Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
-  ASSIGN_OR_RETURN(server::NodeOptions node,
+Status LocalDb::Start(const std::string& directory, node::ApplyHook* hook) {
+  ASSIGN_OR_RETURN(node::NodeOptions node,
                    ToNodeOptions(directory, options()));
   if (options().replication == nullptr) KeepLogShort(&node);
   node.enforce_limits = false;  // a Db could not lift them
@@ -51,7 +51,7 @@ Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
                                          OrStderr(options().logger)));
   if (threads_->archive != nullptr) {
     RETURN_IF_ERROR(threads_->archive->CheckDestination());
-    ASSIGN_OR_RETURN(const bool exists, HasStore(env, server::DataPaths(node)));
+    ASSIGN_OR_RETURN(const bool exists, HasStore(env, node::DataPaths(node)));
     if (!exists) {
       RETURN_IF_ERROR(CheckStoreIsNotLost(threads_->archive.get(), options()));
     }
@@ -59,7 +59,7 @@ Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
   if (options().backend == BackendKind::kLevelDb) {
     threads_->compaction = NewLazyLoop("strata-compact");
   }
-  const server::NodeDeps world{
+  const node::NodeDeps world{
       .env = env,
       .loop = &threads_->node,
       .flusher = threads_->flush.get(),
@@ -77,8 +77,8 @@ Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
       .observer = threads_->archive == nullptr ? nullptr
                                                : threads_->archive->observer(),
       .apply_hook = hook};
-  StatusOr<std::unique_ptr<server::Node>> opened =
-      server::Node::Open(node, world);
+  StatusOr<std::unique_ptr<node::Node>> opened =
+      node::Node::Open(node, world);
   if (!opened.ok()) {
     return HintIfClusterDirectory(
         opened.status(),
@@ -93,12 +93,12 @@ Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
           .flusher = threads_->flush.get(),
           .watch_feeder = threads_->watch.get(),
           .env = env,
-          .member_dir = server::DataPaths(node).member,
+          .member_dir = node::DataPaths(node).member,
           .replicated = options().replication != nullptr,
           .archive = threads_->archive.get()});
   if (options().in_memory || options().replication) return Status::Ok();
   sessions_.emplace(
-      env, server::layout::InMember(directory, server::layout::kSessions),
+      env, node::layout::InMember(directory, node::layout::kSessions),
       own_node_.get(), &threads_->node);
   if (hook == nullptr) AgeLocks();
   return Status::Ok();
@@ -127,7 +127,7 @@ void LocalDb::AgeLocks() {
 
 Status LocalDb::CheckLocalCopy() const {
   if (options().replication == nullptr) return Status::Ok();
-  return server::CheckLogNotLost(node()->replication());
+  return node::CheckLogNotLost(node()->replication());
 }
 
 // The log and the backend may each report a failure.

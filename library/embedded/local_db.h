@@ -26,7 +26,7 @@ class LocalDb final : public NodeDb {
   ~LocalDb() override { Stop().IgnoreError(); }
 
   // With a hook, only WriteGroup may write.
-  Status Start(const std::string& directory, server::ApplyHook* hook = nullptr);
+  Status Start(const std::string& directory, node::ApplyHook* hook = nullptr);
   Status Close() override;
   // Close, for a caller that is not a callback.
   Status Stop(Closing closing = Closing::kThoroughly);
@@ -66,7 +66,7 @@ class LocalDb final : public NodeDb {
   std::unique_ptr<Threads> threads_ = std::make_unique<Threads>();
   std::optional<SessionTimes> sessions_;  // unset: in memory, or replicated
   // Destroyed first, because it runs on the loops.
-  std::unique_ptr<server::Node> own_node_;
+  std::unique_ptr<node::Node> own_node_;
 };
 
 }  // namespace strata::embed

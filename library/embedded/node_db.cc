@@ -94,7 +94,7 @@ StatusOr<ArchiveStatus> NodeDb::GetArchiveStatus() const {
   const Call call(calls());
   if (call.refused()) return StoreClosedError();
   if (archive_ == nullptr) return Db::GetArchiveStatus();
-  const server::ArchiveStats stats = archive_->Stats();
+  const node::ArchiveStats stats = archive_->Stats();
   return ArchiveStatus{.revision = stats.revision,
                        .lag = stats.lag,
                        .backlog_bytes = stats.backlog_bytes,

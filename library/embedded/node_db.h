@@ -44,7 +44,7 @@ class NodeDb : public StoreDb<NodeDb> {
  public:
   // All are used until Detach and Release have returned.
   struct Deps {
-    server::Node* node = nullptr;
+    node::Node* node = nullptr;
     CombiningLoop* loop = nullptr;
     Loop* flusher = nullptr;
     Loop* watch_feeder = nullptr;
@@ -121,7 +121,7 @@ class NodeDb : public StoreDb<NodeDb> {
   const DbOptions& options() const { return options_; }
 
   // The rest REQUIRES a Call.
-  server::Node* node() const { return node_; }
+  node::Node* node() const { return node_; }
   // Returns the reply to `start`, a call of the node; see PendingCalls::Await.
   template <typename Result, typename Start>
   Result Await(const char* name, const Start& start,
@@ -161,10 +161,10 @@ class NodeDb : public StoreDb<NodeDb> {
   }
 
   // Node::WriteNow, unless other writes are in flight or a limit is reached.
-  std::optional<StatusOr<server::PlainWrite::Result>> WriteNow(
-      const server::PlainWrite& write, std::optional<bool> sync = std::nullopt);
+  std::optional<StatusOr<node::PlainWrite::Result>> WriteNow(
+      const node::PlainWrite& write, std::optional<bool> sync = std::nullopt);
   // Checks the quota and proposes.
-  StatusOr<server::ApplyResult> Write(
+  StatusOr<node::ApplyResult> Write(
       etcdserverpb::InternalRaftRequest* request,
       std::optional<bool> sync = std::nullopt);
   Status CheckQuota(const etcdserverpb::InternalRaftRequest& request,
@@ -182,10 +182,10 @@ class NodeDb : public StoreDb<NodeDb> {
   // The reply is set when that compaction has freed its space.
   std::shared_ptr<Reply<bool>> WhenCompacted(Revision revision);
   // Applies backpressure, proposes and waits.
-  StatusOr<server::ApplyResult> Propose(
+  StatusOr<node::ApplyResult> Propose(
       etcdserverpb::InternalRaftRequest* request,
       std::optional<bool> sync = std::nullopt);
-  StatusOr<server::ApplyResult> ProposeReplicated(
+  StatusOr<node::ApplyResult> ProposeReplicated(
       const etcdserverpb::InternalRaftRequest& request,
       std::optional<bool> sync);
 
@@ -212,10 +212,10 @@ class NodeDb : public StoreDb<NodeDb> {
   const DbOptions options_;
   std::atomic<bool> replicated_ = false;
   // Used only inside a Call; node_ also under node_mutex_.
-  server::Node* node_ = nullptr;
+  node::Node* node_ = nullptr;
   // The node's store, cached here to save each read a virtual call.
   const engine::Store* store_ = nullptr;
-  server::Expirer* expirer_ = nullptr;
+  node::Expirer* expirer_ = nullptr;
   CombiningLoop* loop_ = nullptr;
   Loop* flusher_ = nullptr;
   Loop* watch_feeder_ = nullptr;

@@ -61,7 +61,7 @@ StatusOr<std::unique_ptr<Db>> OpenGuarded(std::string directory,
                                           DbOptions options, MakeDb make) {
   ASSIGN_OR_RETURN(const auto pinned, PinStore(&directory, &options));
   if (options.create_if_missing && MayReopen(options)) {
-    RETURN_IF_ERROR(server::CheckNotAboveStore(options.env, directory));
+    RETURN_IF_ERROR(node::CheckNotAboveStore(options.env, directory));
   }
   auto db = std::make_unique<api::GuardedDb<Db>>(api::Guard::Options{
       .open =

@@ -19,12 +19,12 @@
 namespace strata::embed {
 namespace {
 
-using server::PlainWrite;
+using node::PlainWrite;
 
 void ExpectEncodes(const PlainWrite& write,
                    etcdserverpb::InternalRaftRequest* message) {
   ASSERT_TRUE(write.is_plain());
-  EXPECT_EQ(write.quota_cost(), server::QuotaCost(*message));
+  EXPECT_EQ(write.quota_cost(), node::QuotaCost(*message));
   std::string encoded = "earlier";
   for (const uint64_t id : {UINT64_MAX, uint64_t{0}, uint64_t{200}}) {
     message->mutable_header()->set_id(id);
@@ -41,18 +41,18 @@ TEST(PlainWriteTest, EncodesAsProtobufDoes) {
   for (int64_t size = 0; size < 17'000; size += size < 140 ? 1 : 1249) {
     const std::string bytes(size, 'v');
     const PutRequest put{"k", bytes, LeaseId(size % 3 - 1)};
-    server::ToProto(put, message.mutable_put());
+    node::ToProto(put, message.mutable_put());
     const std::string by(size % 3 * 100, 'a');
     message.mutable_put()->set_strata_by(by);
     ExpectEncodes(PlainWrite(put, by), &message);
     const DeleteRangeRequest erase{.range = {"k", bytes}};
-    server::ToProto(erase, message.mutable_delete_range());
+    node::ToProto(erase, message.mutable_delete_range());
     message.mutable_delete_range()->set_strata_by(by);
     ExpectEncodes(PlainWrite(erase, by), &message);
     TxnRequest batch;
     if (size > 0) batch.success.emplace_back(put);
     if (size > 1) batch.success.emplace_back(DeleteRangeRequest{{bytes}});
-    server::ToProto(batch, message.mutable_txn());
+    node::ToProto(batch, message.mutable_txn());
     message.mutable_txn()->set_strata_by(by);
     ExpectEncodes(PlainWrite(batch, /*max_ops=*/2, by), &message);
   }
@@ -143,7 +143,7 @@ TEST(EntryClockTest, AWriteEndsAfterItsTimeUnlessTheClockStalls) {
     mutable int64_t nanos = 5'000'000;
     int64_t step = 20;
   } loop;
-  server::EntryClock clock(&loop);
+  node::EntryClock clock(&loop);
   const int64_t micros = clock.MicrosAt(loop.Now());
   ASSERT_EQ(micros, 5001);
   clock.AwaitStamp(micros);

@@ -48,7 +48,7 @@ enum class Overdue { kHidden, kShown };
 // Each Refresh opens a new ReadOnlyStore. Views keep the one they were made of.
 class ReadOnlyDb final : public StoreDb<ReadOnlyDb> {
  public:
-  ReadOnlyDb(server::ReadOnlyOptions options, uint64_t max_txn_ops,
+  ReadOnlyDb(node::ReadOnlyOptions options, uint64_t max_txn_ops,
              std::shared_ptr<CurrentStore> current, Overdue overdue)
       : options_(std::move(options)),
         max_txn_ops_(
@@ -146,7 +146,7 @@ class ReadOnlyDb final : public StoreDb<ReadOnlyDb> {
                                    " was opened with DbOptions::read_only");
   }
 
-  const server::ReadOnlyOptions options_;
+  const node::ReadOnlyOptions options_;
   const int64_t max_txn_ops_;
   const std::shared_ptr<CurrentStore> current_;
   const Overdue overdue_;
@@ -199,7 +199,7 @@ Status ReadOnlyDb::Refresh() {
   if (call.refused()) return StoreClosedError();
   const MutexLock lock(&refresh_mutex_);
   ASSIGN_OR_RETURN(const CurrentStore::Pointer next,
-                   server::ReadOnlyStore::Open(options_, current_->Get()));
+                   node::ReadOnlyStore::Open(options_, current_->Get()));
   current_->Set(next);
   return Status::Ok();
 }
@@ -220,10 +220,10 @@ StatusOr<TxnResult> ReadOnlyDb::Txn(const TxnRequest& request) {
   RETURN_IF_ERROR(CheckTxnShape(request));
   if (engine::HasWrite(request)) return Refuse("Txn with a write");
   etcdserverpb::TxnRequest checked;
-  server::ToProto(request, &checked);
-  RETURN_IF_ERROR(server::CheckTxn(checked, max_txn_ops_));
-  if (server::IsProbe(checked)) {  // the writer's limit is unknown
-    return server::AnswerProbe(checked, max_txn_ops_,
+  node::ToProto(request, &checked);
+  RETURN_IF_ERROR(node::CheckTxn(checked, max_txn_ops_));
+  if (node::IsProbe(checked)) {  // the writer's limit is unknown
+    return node::AnswerProbe(checked, max_txn_ops_,
                                DbOptions::kDefaultRequestBytes, nullptr);
   }
   return ReadKeyless([&](HeldStore store) {
@@ -270,7 +270,7 @@ Status ReadOnlyDb::Snapshot(const std::string& path) {
   const MutexLock lock(&snapshot_mutex_);
   return snapshot::WriteDbSnapshotFile(
       options_.env, path,
-      std::bind_front(&server::ReadOnlyStore::WriteSnapshot, current_->Get()));
+      std::bind_front(&node::ReadOnlyStore::WriteSnapshot, current_->Get()));
 }
 
 Status ReadOnlyDb::Close() {
@@ -285,7 +285,7 @@ Status ReadOnlyDb::Close() {
 
 // Each Refresh maps the files again, so they are loaded into the page cache
 // only once, here. The writer may remove an index file at any time.
-void PreloadFiles(Env* env, const server::DataPaths& paths,
+void PreloadFiles(Env* env, const node::DataPaths& paths,
                   const engine::Residence& residence) {
   if (residence.populate == MmapPopulate::kOff) return;
   std::vector<std::string> files = {paths.database};
@@ -308,7 +308,7 @@ StatusOr<std::unique_ptr<Db>> OpenDirectory(const std::string& directory,
                                             Overdue overdue) {
   ASSIGN_OR_RETURN(const auto node, ToNodeOptions(directory, options));
   auto db = std::make_unique<ReadOnlyDb>(
-      server::ReadOnlyOptions{.data_dir = node.data_dir,
+      node::ReadOnlyOptions{.data_dir = node.data_dir,
                               .wal_dir = wal_dir,
                               .level = options.level,
                               .env = options.env,
@@ -316,7 +316,7 @@ StatusOr<std::unique_ptr<Db>> OpenDirectory(const std::string& directory,
                               .clock = NewLazyLoop("strata-clock")},
       options.max_txn_ops, std::make_shared<CurrentStore>(), overdue);
   RETURN_IF_ERROR(db->Refresh());
-  PreloadFiles(options.env, server::DataPaths(node),
+  PreloadFiles(options.env, node::DataPaths(node),
                engine::Residence::Of(options.btree));
   if (options.btree.mlock) {
     OrStderr(options.logger)
@@ -328,7 +328,7 @@ StatusOr<std::unique_ptr<Db>> OpenDirectory(const std::string& directory,
 
 }  // namespace
 
-std::unique_ptr<Db> NewReadOnlyDb(server::ReadOnlyOptions options,
+std::unique_ptr<Db> NewReadOnlyDb(node::ReadOnlyOptions options,
                                   uint64_t max_txn_ops,
                                   std::shared_ptr<CurrentStore> current) {
   return std::make_unique<ReadOnlyDb>(std::move(options), max_txn_ops,
@@ -338,8 +338,8 @@ std::unique_ptr<Db> NewReadOnlyDb(server::ReadOnlyOptions options,
 StatusOr<TxnResult> ReadTxn(const engine::Store& store,
                             const etcdserverpb::TxnRequest& request,
                             std::optional<Timestamp> hide_until) {
-  server::TxnReads reads(store, server::FromProto(request),
-                         server::TxnReads::Purpose::kReadOnly, hide_until);
+  node::TxnReads reads(store, node::FromProto(request),
+                         node::TxnReads::Purpose::kReadOnly, hide_until);
   RETURN_IF_ERROR(reads.Step(SIZE_MAX).status());
   TxnResult result = reads.Take();
   OwnBytes(&result);

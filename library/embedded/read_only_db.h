@@ -20,12 +20,12 @@ StatusOr<std::unique_ptr<Db>> OpenReadOnly(const std::string& directory,
 
 // Returns a read-only Db on the store that `current` already has open. Refresh,
 // Watch, Snapshot and the calls about leases must not be called on that Db.
-std::unique_ptr<Db> NewReadOnlyDb(server::ReadOnlyOptions options,
+std::unique_ptr<Db> NewReadOnlyDb(node::ReadOnlyOptions options,
                                   uint64_t max_txn_ops,
                                   std::shared_ptr<CurrentStore> current);
 
 // Runs a transaction that has passed CheckTxn, and has no write in either
-// branch. The result owns its bytes. `hide_until` is as in server::TxnReads.
+// branch. The result owns its bytes. `hide_until` is as in node::TxnReads.
 StatusOr<TxnResult> ReadTxn(const engine::Store& store,
                             const etcdserverpb::TxnRequest& request,
                             std::optional<Timestamp> hide_until = std::nullopt);

@@ -393,7 +393,7 @@ TEST_F(ReadOnlyTest, AScanOfKeysKeepsNoValues) {
   Put("large", std::string(200'000, 'v'));
   Flush();
   const auto state =
-      server::ReadOnlyStore::Open({.data_dir = "/d",
+      node::ReadOnlyStore::Open({.data_dir = "/d",
                                    .env = &env_,
                                    .logger = Logger::Null(),
                                    .clock = NewLazyLoop("clock")})
@@ -417,7 +417,7 @@ class CompressedScanTest : public ReadOnlyTest {
     options_.compression = Compression::kZstd;
     StartWriter();
     Overwrite('a');
-    return server::ReadOnlyStore::Open({.data_dir = "/d",
+    return node::ReadOnlyStore::Open({.data_dir = "/d",
                                         .env = &env_,
                                         .logger = Logger::Null(),
                                         .clock = NewLazyLoop("clock")})
@@ -511,13 +511,13 @@ class ReadOnlyMemberTest : public ReadOnlyTest {
     engine::OpenBtreeBackend(&env_, kDatabase, options_.btree, Logger::Null())
         .value();
     wal_ = Wal::Create(&env_, kLog,
-                       server::EncodeLogOwner(
+                       node::EncodeLogOwner(
                            {.member = MemberId(1), .cluster = ClusterId(9)}),
                        {.segment_bytes = 1 << 16}, Logger::Null())
                .value();
     database_ = OpenFile(kDatabase);
     ASSERT_EQ(database_->LockAllowingReaders(), Status::Ok());
-    const server::FirstLog first = server::MakeFirstLog(
+    const node::FirstLog first = node::MakeFirstLog(
         {{.id = MemberId(1), .peer_urls = {"http://a:1"}},
          {.id = MemberId(2), .peer_urls = {"http://b:1"}},
          {.id = MemberId(3), .peer_urls = {"http://c:1"}}});

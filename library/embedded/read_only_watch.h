@@ -19,7 +19,7 @@ namespace strata::embed {
 // The state that a read-only Db shows, on which its watches wait. Thread-safe.
 class CurrentStore {
  public:
-  using Pointer = std::shared_ptr<const server::ReadOnlyStore>;
+  using Pointer = std::shared_ptr<const node::ReadOnlyStore>;
 
   // `latest`, if given, brings the store up to date and calls Set. It may also
   // set none for a while.
@@ -48,7 +48,7 @@ class CurrentStore {
               const std::function<void()>& on_ready);
 
  private:
-  AtomicShardedPointer<const server::ReadOnlyStore> store_;  // set under mutex_
+  AtomicShardedPointer<const node::ReadOnlyStore> store_;  // set under mutex_
   const std::function<StatusOr<Pointer>()> latest_;
 
   mutable Mutex mutex_;

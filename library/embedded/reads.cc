@@ -52,7 +52,7 @@ StatusOr<std::unique_ptr<WatchReader>> NodeDb::Watch(
   if (call.refused()) return StoreClosedError();
   if (request.start <= Revision()) RETURN_IF_ERROR(BeforeKeylessRead());
   const auto check = [node = node_, replicated = replicated_.load()] {
-    return replicated ? server::CheckLogNotLost(node->replication())
+    return replicated ? node::CheckLogNotLost(node->replication())
                       : Status::Ok();
   };
   return FaultDomain::Critical([&] {

@@ -45,7 +45,7 @@ StatusOr<RepairReport> RepairInDomain(const std::string& damaged,
   const auto domain = std::make_shared<FaultDomain>();
   Status status =
       RunInDomain(domain.get(), [call, damaged, directory]() -> Status {
-        ASSIGN_OR_RETURN(call->report, server::repair::RepairDirectory(
+        ASSIGN_OR_RETURN(call->report, node::repair::RepairDirectory(
                                            damaged, directory, call->options));
         return Status::Ok();
       });

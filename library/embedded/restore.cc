@@ -54,7 +54,7 @@ StatusOr<Revision> RevisionOfSnapshot(Env* env, const std::string& path) {
   ASSIGN_OR_RETURN(const auto file,
                    engine::btree::PinnedBackend::Open(env, path));
   ASSIGN_OR_RETURN(const auto view, file->NewView());
-  ASSIGN_OR_RETURN(const Revision newest, server::NewestRevision(*view));
+  ASSIGN_OR_RETURN(const Revision newest, node::NewestRevision(*view));
   ASSIGN_OR_RETURN(const auto row, view->Get(engine::Table::kMeta,
                                              engine::meta::kScheduledCompact));
   engine::ChangeId compacted;
@@ -68,7 +68,7 @@ StatusOr<Revision> RevisionOfSnapshot(Env* env, const std::string& path) {
 // One call of RestoreBackup.
 class BackupRestore {
  public:
-  BackupRestore(const server::NodeOptions& node, RestoreBackupOptions options,
+  BackupRestore(const node::NodeOptions& node, RestoreBackupOptions options,
                 FileModes modes)
       : options_(std::move(options)),
         posix_env_(NewPosixEnv(modes)),
@@ -81,7 +81,7 @@ class BackupRestore {
                 .compression = node.compression} {}
 
   Status Run(const std::string& source) {
-    if (!server::CheckRestoreOptions(env_, member_).ok()) {
+    if (!node::CheckRestoreOptions(env_, member_).ok()) {
       RETURN_IF_ERROR(env_->List(member_.data_dir).status());
       return Status(
           Code::kAlreadyExists,
@@ -104,11 +104,11 @@ class BackupRestore {
           "such as file:///directory");
     }
     ASSIGN_OR_RETURN(const Revision revision, RevisionOfSnapshot(env_, path));
-    server::RestoreOptions member = member_;
+    node::RestoreOptions member = member_;
     member.snapshot = path;
     member.keep_revision = options_.keep_revision;
-    ASSIGN_OR_RETURN(const server::RestoredMember made,
-                     server::RestoreSnapshot(env_, member, Logger::Null()));
+    ASSIGN_OR_RETURN(const node::RestoredMember made,
+                     node::RestoreSnapshot(env_, member, Logger::Null()));
     WarnOfAlarms(made.cleared_alarms);
     return revision;
   }
@@ -149,7 +149,7 @@ class BackupRestore {
   const RestoreBackupOptions options_;
   const std::unique_ptr<Env> posix_env_;
   Env* const env_;
-  const server::RestoreOptions member_;
+  const node::RestoreOptions member_;
   const std::unique_ptr<Loop> clock_ = NewLazyLoop("strata-clock");
   Revision revision_;
   std::vector<std::string> warnings_;

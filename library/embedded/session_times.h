@@ -16,7 +16,7 @@ namespace strata::embed {
 // renewal. A session without a time gets its full TTL, once. Thread-safe.
 class SessionTimes {
  public:
-  SessionTimes(Env* env, std::string path, server::Node* node,
+  SessionTimes(Env* env, std::string path, node::Node* node,
                const Loop* clock)
       : env_(env), path_(std::move(path)), node_(node), clock_(clock) {}
 
@@ -34,7 +34,7 @@ class SessionTimes {
 
   Env* const env_;
   const std::string path_;
-  server::Node* const node_;
+  node::Node* const node_;
   const Loop* const clock_;
   Mutex mutex_;
   std::unique_ptr<LeaseTimes> times_ GUARDED_BY(mutex_);

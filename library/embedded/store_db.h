@@ -116,7 +116,7 @@ class StoreDb : public Db {
 
  protected:
   using Call = CallGate::Call;
-  static constexpr KeyRange kAllKeys = server::Expirer::kAllKeys;
+  static constexpr KeyRange kAllKeys = node::Expirer::kAllKeys;
 
   // These three call `body` with a HeldStore and return its result, or the
   // error that has prevented the read. The first two are for reads that could

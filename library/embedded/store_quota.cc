@@ -29,29 +29,29 @@ constexpr char kSetRetention[] =
     "compact";
 
 uint64_t UsedBytes(const engine::Store& store) {
-  return server::QuotaRoom::Used(store, store.memtable_bytes());
+  return node::QuotaRoom::Used(store, store.memtable_bytes());
 }
 
 int64_t ChooseQuota(const DbOptions& options, const engine::Store& store,
                     const std::string& directory) {
   if (options.quota_bytes != DbOptions::kDefaultQuota) {
-    return server::QuotaRoom(options.quota_bytes, &store).bytes();
+    return node::QuotaRoom(options.quota_bytes, &store).bytes();
   }
   const StatusOr<uint64_t> free = options.env->FreeBytes(directory);
-  if (!free.ok()) return server::kDefaultQuotaBytes;
+  if (!free.ok()) return node::kDefaultQuotaBytes;
   return std::max(
-      server::kDefaultQuotaBytes,
+      node::kDefaultQuotaBytes,
       static_cast<int64_t>(UsedBytes(store) + *free / kFreeSpaceShare));
 }
 
 uint64_t SampleHistoryBytes(const engine::Store& store) {
-  server::HistorySample sample(&store, kHistorySpans);
+  node::HistorySample sample(&store, kHistorySpans);
   for (StatusOr<bool> done = false; done.ok() && !*done;) done = sample.Step();
-  const server::HistorySample::Size size = sample.SizeOf("");
+  const node::HistorySample::Size size = sample.SizeOf("");
   const int64_t saved_by_purges =
       engine::KeptState(*store.Pin()->keyspace()).progress().UsageOf(0).bytes;
   return static_cast<uint64_t>(saved_by_purges + size.bytes +
-                               size.rows * server::kRowOverheadBytes);
+                               size.rows * node::kRowOverheadBytes);
 }
 
 struct FirstRecords {
@@ -73,7 +73,7 @@ FirstRecords MeasureFirstRecords(const engine::Store& store) {
     for (const KeyValue& kv : *page) {
       ++first.keys;
       first.bytes +=
-          kv.key.size() + kv.value.size() + server::kRowOverheadBytes;
+          kv.key.size() + kv.value.size() + node::kRowOverheadBytes;
       from.assign(kv.key).push_back('\0');
     }
     first.are_all = std::ssize(page->kvs) < kMeasuredPageKeys;

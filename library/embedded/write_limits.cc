@@ -19,12 +19,12 @@ Status NameLimit(const Status& error,
   if (error.reason() == Reason::kTooManyOps) {
     if (options.max_txn_ops == DbOptions::kDefaultTxnOps) {
       return error.WithHint("transactions nest at most " +
-                            std::to_string(server::kMaxTxnDepth) + " deep");
+                            std::to_string(node::kMaxTxnDepth) + " deep");
     }
     return error.WithHint("DbOptions::max_txn_ops is " +
                           std::to_string(options.max_txn_ops) +
                           ", and transactions nest at most " +
-                          std::to_string(server::kMaxTxnDepth) +
+                          std::to_string(node::kMaxTxnDepth) +
                           " deep; raise the option, or write less at a time");
   }
   // The Db's own quota has given a hint.

@@ -49,14 +49,14 @@ constexpr int kAuthAttempts = 10;
 }  // namespace
 
 // Concurrent writes are proposed instead, so that they share a sync.
-std::optional<StatusOr<server::PlainWrite::Result>> NodeDb::WriteNow(
-    const server::PlainWrite& write, std::optional<bool> sync) {
-  std::optional<StatusOr<server::PlainWrite::Result>> result;
+std::optional<StatusOr<node::PlainWrite::Result>> NodeDb::WriteNow(
+    const node::PlainWrite& write, std::optional<bool> sync) {
+  std::optional<StatusOr<node::PlainWrite::Result>> result;
   if (replicated_ || !write.is_plain()) return result;
   const engine::Store* const store = node_->store();
   const uint64_t memtable_bytes = store->memtable_bytes();
   const uint64_t left =
-      server::QuotaRoom(quota_->bytes(), store).Left(memtable_bytes);
+      node::QuotaRoom(quota_->bytes(), store).Left(memtable_bytes);
   if (write.quota_cost() < left && !quota_->IsWarningDue(left) &&
       gate_.IsClear(memtable_bytes)) {
     loop_->RunIfIdle([&] { result = node_->WriteNow(write, sync); });
@@ -65,10 +65,10 @@ std::optional<StatusOr<server::PlainWrite::Result>> NodeDb::WriteNow(
   return result;
 }
 
-StatusOr<server::ApplyResult> NodeDb::Write(InternalRaftRequest* request,
+StatusOr<node::ApplyResult> NodeDb::Write(InternalRaftRequest* request,
                                             std::optional<bool> sync) {
   RETURN_IF_ERROR(CheckQuota(*request));
-  StatusOr<server::ApplyResult> result = Propose(request, sync);
+  StatusOr<node::ApplyResult> result = Propose(request, sync);
   if (result.ok()) return result;
   if (result.status().reason() != Reason::kNoSpace) {
     return ExplainFullDisk(result.status());
@@ -107,7 +107,7 @@ void NodeDb::WriteGroup(std::span<GroupedWrite> writes) {
     for (GroupedWrite& write : writes) {
       if (!write.status.ok()) continue;
       node_->ProposeWithSync(write.request, write.sync,
-                             [&](const StatusOr<server::ApplyResult>& result) {
+                             [&](const StatusOr<node::ApplyResult>& result) {
                                write.status = result.status();
                                done = --pending == 0;
                              });
@@ -131,7 +131,7 @@ Status NodeDb::ExplainFullDisk(const Status& error) {
 Status NodeDb::ClearSpaceAlarms() {
   if (node_->alarms().empty()) return Status::Ok();
   const snapshot::Membership membership = node_->membership();
-  for (const server::AlarmRecord& alarm : node_->alarms()) {
+  for (const node::AlarmRecord& alarm : node_->alarms()) {
     if (alarm.type != etcdserverpb::NOSPACE) continue;
     if (alarm.member != node_->member_id() &&
         membership.members.contains(alarm.member)) {
@@ -147,12 +147,12 @@ Status NodeDb::ClearSpaceAlarms() {
 }
 
 Status NodeDb::CheckQuota(const InternalRaftRequest& request, bool etcd_quota) {
-  const uint64_t cost = server::QuotaCost(request);
+  const uint64_t cost = node::QuotaCost(request);
   if (cost > 0) NoteWrite(cost);
   uint64_t quota =
       quota_->bytes() < 0 ? UINT64_MAX : static_cast<uint64_t>(quota_->bytes());
   const auto used = [store = node_->store()] {
-    return server::QuotaRoom::Used(*store, store->memtable_bytes());
+    return node::QuotaRoom::Used(*store, store->memtable_bytes());
   };
   const uint64_t before = used();
   if (!replicated_ && quota_->IsWarningDue(quota - std::min(quota, before)) &&
@@ -160,7 +160,7 @@ Status NodeDb::CheckQuota(const InternalRaftRequest& request, bool etcd_quota) {
     const CallbackScope scope(this);
     quota_->WarnOfHistory();
   }
-  if (etcd_quota) quota = std::min<uint64_t>(quota, server::kDefaultQuotaBytes);
+  if (etcd_quota) quota = std::min<uint64_t>(quota, node::kDefaultQuotaBytes);
   if (cost == 0 || before + cost < quota) return Status::Ok();
   // A request that could never be accepted says so, as in etcd.
   if (request.ByteSizeLong() > options_.max_request_bytes) {
@@ -209,7 +209,7 @@ Status NodeDb::MakeRoom(const std::function<uint64_t()>& missing) {
   return missing() == 0 ? Status::Ok() : errors::NoSpace();
 }
 
-StatusOr<server::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
+StatusOr<node::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
                                               std::optional<bool> sync) {
   // The owner of the directory has all permissions.
   node_->auth()->NameRoot(request);
@@ -226,7 +226,7 @@ StatusOr<server::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
       gate_.Enter(bytes, /*may_wait=*/!on_loop && !flusher_->InLoop()));
   const WriteGate::Entered entered{&gate_, bytes};
   bool done = false;
-  StatusOr<server::ApplyResult> result = server::ApplyResult();
+  StatusOr<node::ApplyResult> result = node::ApplyResult();
   if (on_loop) {
     result = WouldDeadlock("a write");
   } else if (replicated_) {
@@ -235,7 +235,7 @@ StatusOr<server::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
     // The caller's thread does the work if no other does.
     loop_->RunUntilDone(&done, [&] {
       node_->ProposeWithSync(request, sync,
-                             [&](StatusOr<server::ApplyResult> reply) {
+                             [&](StatusOr<node::ApplyResult> reply) {
                                result = std::move(reply);
                                done = true;
                              });
@@ -244,7 +244,7 @@ StatusOr<server::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
   return result;
 }
 
-StatusOr<server::ApplyResult> NodeDb::ProposeReplicated(
+StatusOr<node::ApplyResult> NodeDb::ProposeReplicated(
     const InternalRaftRequest& request, std::optional<bool> sync) {
   for (int attempt = 1;; ++attempt) {
     // The node borrows the request until it replies, which may be after Close
@@ -252,10 +252,10 @@ StatusOr<server::ApplyResult> NodeDb::ProposeReplicated(
     const auto copy = std::make_shared<InternalRaftRequest>(request);
     node_->auth()->NameRoot(copy.get());
     auto result =
-        Await<StatusOr<server::ApplyResult>>("a write", [&](const auto& reply) {
+        Await<StatusOr<node::ApplyResult>>("a write", [&](const auto& reply) {
           node_->ProposeWithSync(
               copy.get(), sync,
-              [copy, reply](StatusOr<server::ApplyResult> applied) {
+              [copy, reply](StatusOr<node::ApplyResult> applied) {
                 reply(std::move(applied));
               });
         });
@@ -270,7 +270,7 @@ StatusOr<server::ApplyResult> NodeDb::ProposeReplicated(
 
 template <typename Result>
 StatusOr<Result> NodeDb::WriteFor(InternalRaftRequest* request) {
-  StatusOr<server::ApplyResult> applied = Write(request);
+  StatusOr<node::ApplyResult> applied = Write(request);
   if (!applied.ok()) {
     return NameLimit(applied.status(), *request, options_);
   }
@@ -284,14 +284,14 @@ StatusOr<PutResult> NodeDb::Put(const PutRequest& request) {
   if (call.refused()) return StoreClosedError();
   const api::TakenAuthor author;
   if (const auto written =
-          WriteNow(server::PlainWrite(request, author.name()))) {
+          WriteNow(node::PlainWrite(request, author.name()))) {
     if (!written->ok()) return written->status();
     return PutResult{.revision = (*written)->revision, .prev = {}};
   }
   ReusedRequest proposal(&put_request_);
-  server::ToProto(request, proposal->mutable_put());
+  node::ToProto(request, proposal->mutable_put());
   author.SetIn(proposal->mutable_put());
-  RETURN_IF_ERROR(server::CheckPut(proposal->put()));
+  RETURN_IF_ERROR(node::CheckPut(proposal->put()));
   StatusOr<PutResult> result = WriteFor<PutResult>(proposal.get());
   if (result.ok()) proposal.Keep();
   return result;
@@ -303,24 +303,24 @@ StatusOr<DeleteRangeResult> NodeDb::DeleteRange(
   if (call.refused()) return StoreClosedError();
   const api::TakenAuthor author;
   if (const auto written =
-          WriteNow(server::PlainWrite(request, author.name()))) {
+          WriteNow(node::PlainWrite(request, author.name()))) {
     if (!written->ok()) return written->status();
     return DeleteRangeResult{.revision = (*written)->revision,
                              .deleted = (*written)->deleted,
                              .prev = {}};
   }
   InternalRaftRequest proposal;
-  server::ToProto(request, proposal.mutable_delete_range());
+  node::ToProto(request, proposal.mutable_delete_range());
   author.SetIn(proposal.mutable_delete_range());
-  RETURN_IF_ERROR(server::CheckDeleteRange(proposal.delete_range()));
+  RETURN_IF_ERROR(node::CheckDeleteRange(proposal.delete_range()));
   return WriteFor<DeleteRangeResult>(&proposal);
 }
 
 Status NodeDb::Encode(const TxnRequest& txn,
                       InternalRaftRequest* proposal) const {
-  server::ToProto(txn, proposal->mutable_txn());
+  node::ToProto(txn, proposal->mutable_txn());
   const uint64_t max_ops = std::min<uint64_t>(options_.max_txn_ops, INT64_MAX);
-  return server::CheckTxn(proposal->txn(), static_cast<int64_t>(max_ops));
+  return node::CheckTxn(proposal->txn(), static_cast<int64_t>(max_ops));
 }
 
 StatusOr<TxnResult> NodeDb::Txn(const TxnRequest& request) {
@@ -331,7 +331,7 @@ StatusOr<TxnResult> NodeDb::Txn(const TxnRequest& request) {
   if (const Status valid = Encode(request, proposal.get()); !valid.ok()) {
     return NameLimit(valid, *proposal.get(), options_);
   }
-  if (server::IsProbe(proposal->txn()))
+  if (node::IsProbe(proposal->txn()))
     return node_->Probe(proposal->txn(), options_.max_txn_ops);
   const api::TakenAuthor author;
   author.SetIn(proposal->mutable_txn());
@@ -351,7 +351,7 @@ StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
   }
   const api::TakenAuthor author;
   const TxnRequest txn = api::TxnOf(batch);
-  const server::PlainWrite write(txn, options_.max_txn_ops, author.name());
+  const node::PlainWrite write(txn, options_.max_txn_ops, author.name());
   if (const auto written = WriteNow(write, options.sync)) {
     if (!written->ok()) return written->status();
     return WriteResult{(*written)->revision, (*written)->deleted == 0};
@@ -364,7 +364,7 @@ StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
     // The parts into which a deleted range was split count as one operation.
     if (valid.reason() == Reason::kTooManyOps &&
         batch.size() <= options_.max_txn_ops) {
-      valid = server::CheckTxn(proposal->txn(), INT64_MAX);
+      valid = node::CheckTxn(proposal->txn(), INT64_MAX);
     }
     if (!valid.ok()) return NameLimit(valid, *proposal.get(), options_);
   }

@@ -8,7 +8,7 @@
 #include "node/common/errors.h"
 #include "node/quota_room.h"
 
-namespace strata::member {
+namespace strata::server {
 
 using MembersResult = StatusOr<snapshot::Membership>;
 
@@ -58,7 +58,7 @@ Status ClusterDb::NoLeaderError() const {
 Leadership ClusterDb::leadership() const {
   const Call call(calls());
   if (call.refused()) return {};
-  const server::ReplicatorStatus status = node()->replication();
+  const node::ReplicatorStatus status = node()->replication();
   return {.leader = status.leader,
           .is_self = status.leader == node()->member_id(),
           .term = status.term.value()};
@@ -188,9 +188,9 @@ void ClusterDb::ClearOutdatedAlarm() {
   const Call call(calls());
   if (call.refused() || node()->alarms().empty()) return;
   const engine::Store* const store = node()->store();
-  const server::QuotaRoom quota(options().quota_bytes, store);
+  const node::QuotaRoom quota(options().quota_bytes, store);
   if (quota.Left(store->memtable_bytes()) == 0) return;
   ClearSpaceAlarms().IgnoreError();  // the caller tries again
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

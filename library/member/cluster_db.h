@@ -9,7 +9,7 @@
 #include "raft/shell/transport.h"
 #include "strata/member.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // The calls of strata::Member on one node. Thread-safe.
 class ClusterDb final : public embed::NodeDb {
@@ -74,4 +74,4 @@ class ClusterDb final : public embed::NodeDb {
   mutable std::atomic<bool> has_copy_ = false;  // never reset
 };
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -4,7 +4,7 @@
 
 #include "library/embedded/call_gate.h"
 
-namespace strata::member {
+namespace strata::server {
 
 StatusOr<std::shared_ptr<ClusterDb>> DbSlot::Get() const {
   const MutexLock lock(&mutex_);
@@ -64,4 +64,4 @@ bool DbSlot::Sleep(Duration duration) const {
   return !stopped_.ok();
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -6,7 +6,7 @@
 #include "base/status.h"
 #include "library/member/cluster_db.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // Holds the Db of a Member's current node. There is none until the directory is
 // open, and a member that rejoins its cluster gets a new one. Thread-safe.
@@ -40,4 +40,4 @@ class DbSlot {
   bool closed_ GUARDED_BY(mutex_) = false;
 };
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -14,7 +14,7 @@
 #include "node/proto/election.pb.h"
 #include "node/proto/lock.pb.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 constexpr Duration kRestartPeriod = std::chrono::seconds(1);
@@ -158,4 +158,4 @@ StatusOr<std::unique_ptr<Member>> StartGuarded(std::string directory,
   return member;
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -6,7 +6,7 @@
 #include "server/options.h"
 #include "strata/member.h"
 
-namespace strata::member {
+namespace strata::server {
 
 using LaunchMember = StatusOr<std::unique_ptr<Db>> (*)(MemberOptions options,
                                                        ServerOptions server);
@@ -16,4 +16,4 @@ StatusOr<std::unique_ptr<Member>> StartGuarded(std::string directory,
                                                MemberOptions options,
                                                LaunchMember launch);
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -28,7 +28,7 @@
 #include "node/directory/data_dir.h"
 #include "node/common/errors.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 using embed::CallbackScope;
@@ -270,7 +270,7 @@ bool RunningMember::Pause(Duration duration) {
 }
 
 Status RunningMember::OnOpen(const OpenNode& open) {
-  const server::NodeOptions& node = server_options_.node;
+  const node::NodeOptions& node = server_options_.node;
   DbOptions db_options = options_.db;
   db_options.logger = &logger_;
   const auto db = std::make_shared<ClusterDb>(
@@ -280,7 +280,7 @@ Status RunningMember::OnOpen(const OpenNode& open) {
                       .flusher = open.flusher,
                       .watch_feeder = open.watch_feeder,
                       .env = server_options_.env,
-                      .member_dir = server::DataPaths(node).member,
+                      .member_dir = node::DataPaths(node).member,
                       .replicated = true,
                       .archive = open.archive},
       open.transport, revision());
@@ -373,14 +373,14 @@ StatusOr<std::unique_ptr<Db>> Launch(MemberOptions options,
 }
 
 }  // namespace
-}  // namespace strata::member
+}  // namespace strata::server
 
 namespace strata {
 
 StatusOr<std::unique_ptr<Member>> Member::Start(const std::string& directory,
                                                 MemberOptions options) {
   try {
-    return member::StartGuarded(directory, std::move(options), member::Launch);
+    return server::StartGuarded(directory, std::move(options), server::Launch);
   } catch (const std::exception& exception) {
     return ExceptionError(exception);
   }

@@ -14,7 +14,7 @@
 #include "library/embedded/db_options.h"
 #include "rpc/callers/audit_log.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 constexpr Duration kElectionTimeoutMax = std::chrono::seconds(50);  // as etcd
@@ -191,7 +191,7 @@ Status SetClients(const MemberOptions& options, ServerOptions* server) {
   return Status::Ok();
 }
 
-void SetRaft(const MemberOptions& options, server::NodeOptions* node) {
+void SetRaft(const MemberOptions& options, node::NodeOptions* node) {
   node->initial_cluster_token = options.cluster_token;
   node->heartbeat_interval = options.heartbeat_interval;
   node->election_timeout = options.election_timeout;
@@ -210,7 +210,7 @@ void SetRaft(const MemberOptions& options, server::NodeOptions* node) {
 // Clients and other members write too, past the Db's own checks, so the node
 // needs limits of its own.
 void SetLimits(const DbOptions& db, ServerOptions* server) {
-  server::NodeOptions* const node = &server->node;
+  node::NodeOptions* const node = &server->node;
   node->quota_backend_bytes = db.quota_bytes;
   node->max_memtable_bytes = limits::kMemtableBytesMax;
   FitToMachine(server);
@@ -268,4 +268,4 @@ StatusOr<ServerOptions> ToServerOptions(const std::string& directory,
   return server;
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

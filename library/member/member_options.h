@@ -6,7 +6,7 @@
 #include "server/options.h"
 #include "strata/member.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // The URL that a member without a client port advertises. A cluster recognizes
 // a member that has started before by its client URLs, and refuses its empty
@@ -21,4 +21,4 @@ StatusOr<ServerOptions> ToServerOptions(const std::string& directory,
 // ParseUrl, for a URL that is also valid in a list of members.
 StatusOr<std::string> ParseMemberUrl(const std::string& url);
 
-}  // namespace strata::member
+}  // namespace strata::server

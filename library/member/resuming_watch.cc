@@ -9,7 +9,7 @@
 #include "base/mutex.h"
 #include "node/common/errors.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
 constexpr Duration kResumePoll = std::chrono::milliseconds(20);
@@ -101,4 +101,4 @@ StatusOr<std::unique_ptr<WatchReader>> NewResumingWatch(
   return watch;
 }
 
-}  // namespace strata::member
+}  // namespace strata::server

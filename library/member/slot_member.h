@@ -11,7 +11,7 @@
 #include "library/member/resuming_watch.h"
 #include "strata/member.h"
 
-namespace strata::member {
+namespace strata::server {
 
 // The calls of a Member that only forward to the Db of its current node.
 class SlotMember : public api::ForwardingDb<SlotMember, Member> {
@@ -84,4 +84,4 @@ class SlotMember : public api::ForwardingDb<SlotMember, Member> {
   const std::shared_ptr<DbSlot> slot_ = std::make_shared<DbSlot>();
 };
 
-}  // namespace strata::member
+}  // namespace strata::server

@@ -104,7 +104,7 @@ StatusOr<std::unique_ptr<Db>> OpenShared(std::string directory,
         "DbOptions::env must be the default with DbOptions::shared");
   }
   if (options.create_if_missing) {
-    RETURN_IF_ERROR(server::CheckNotAboveStore(options.env, directory));
+    RETURN_IF_ERROR(node::CheckNotAboveStore(options.env, directory));
   }
   pinned->ShareWholeFileLocks();
   const auto join = [directory, options,

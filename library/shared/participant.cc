@@ -91,7 +91,7 @@ Participant::~Participant() {
 Status Participant::Join() {
   ASSIGN_OR_RETURN(const auto node, ToNodeOptions(directory_, options_));
   RETURN_IF_ERROR(CheckExistence(env_, node, options_));
-  RETURN_IF_ERROR(server::CheckDirectoryKind(env_, node));
+  RETURN_IF_ERROR(node::CheckDirectoryKind(env_, node));
   env_->SetModes(ModesOf(options_));  // an earlier Join may have adopted others
   RETURN_IF_ERROR(env_->MakeDirs(paths_.folder));
   ASSIGN_OR_RETURN(state_,
@@ -144,9 +144,9 @@ Status Participant::Enter() {
 
 Status Participant::LockDatabase(bool is_first) {
   if (database_ == nullptr) {
-    server::NodeOptions node;
+    node::NodeOptions node;
     node.data_dir = directory_;
-    auto file = SharedFile::Open(env_, server::DataPaths(node).database,
+    auto file = SharedFile::Open(env_, node::DataPaths(node).database,
                                  OpenMode::kReadWrite);
     if (file.status().code() == Code::kNotFound) return Status::Ok();
     ASSIGN_OR_RETURN(database_, std::move(file));

@@ -23,7 +23,7 @@ constexpr Duration kIdleTime = std::chrono::seconds(30);
 
 }  // namespace
 
-Replica::Replica(server::ReadOnlyOptions options, Feed* feed)
+Replica::Replica(node::ReadOnlyOptions options, Feed* feed)
     : options_(std::move(options)),
       feed_(feed),
       current_(std::make_shared<CurrentStore>([this] { return Latest(); })) {
@@ -52,7 +52,7 @@ StatusOr<CurrentStore::Pointer> Replica::Latest() {
 
 StatusOr<CurrentStore::Pointer> Replica::Freeze() const {
   ASSIGN_OR_RETURN(CurrentStore::Pointer store, FaultDomain::Critical([this] {
-                     return server::ReadOnlyStore::OpenAt(options_,
+                     return node::ReadOnlyStore::OpenAt(options_,
                                                           feed_->end().index);
                    }));
   return store;
@@ -71,7 +71,7 @@ StatusOr<std::unique_ptr<WatchReader>> Replica::Watch(
 }
 
 bool Replica::ReadFeed(uint64_t* position,
-                       server::AppliedEntry* applied) const {
+                       node::AppliedEntry* applied) const {
   std::string notes;
   if (!feed_->Read(position, &applied->entry, &notes)) return false;
   applied->revoked_keys.clear();
@@ -81,11 +81,11 @@ bool Replica::ReadFeed(uint64_t* position,
   return decoder.Finish().ok();
 }
 
-std::optional<std::vector<server::AppliedEntry>> Replica::ReadFeedFrom(
+std::optional<std::vector<node::AppliedEntry>> Replica::ReadFeedFrom(
     LogIndex first, const Feed::End& end) const {
   std::optional<uint64_t> position = feed_->Find(first, end.position);
   if (!position.has_value()) return std::nullopt;
-  std::vector<server::AppliedEntry> entries;
+  std::vector<node::AppliedEntry> entries;
   while (*position < end.position) {
     if (!ReadFeed(&*position, &entries.emplace_back())) return std::nullopt;
   }
@@ -101,7 +101,7 @@ StatusOr<Replica::Copy> Replica::OpenCopy() const {
     return ReadFeedFrom(first, copy.end);
   };
   ASSIGN_OR_RETURN(copy.store, FaultDomain::Critical([&] {
-                     return server::ReadOnlyStore::OpenAt(
+                     return node::ReadOnlyStore::OpenAt(
                          options_, copy.end.index, from_feed);
                    }));
   copy.first_position = copy.end.position;
@@ -115,7 +115,7 @@ bool Replica::Advance(Copy* copy) const {
   if (copy->store == nullptr || FaultDomain::CurrentIsBroken()) return false;
   return FaultDomain::Critical([&] {
     const Feed::End end = feed_->end();
-    server::AppliedEntry next;
+    node::AppliedEntry next;
     while (copy->end.position < end.position) {
       if (!ReadFeed(&copy->end.position, &next) ||
           !copy->store->Apply(next.entry, std::move(next.revoked_keys)).ok()) {

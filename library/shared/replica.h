@@ -21,7 +21,7 @@ namespace strata::embed::shared {
 // Thread-safe.
 class Replica {
  public:
-  Replica(server::ReadOnlyOptions options, Feed* feed);
+  Replica(node::ReadOnlyOptions options, Feed* feed);
   // REQUIRES: current()->Latest() is not called any more
   ~Replica();
 
@@ -35,7 +35,7 @@ class Replica {
 
  private:
   struct Copy {
-    std::shared_ptr<server::ReadOnlyStore> store = nullptr;
+    std::shared_ptr<node::ReadOnlyStore> store = nullptr;
     Feed::End end = {};         // of what it has
     uint32_t reader_waits = 0;  // when it was opened
     uint64_t first_position = 0;
@@ -46,8 +46,8 @@ class Replica {
   StatusOr<CurrentStore::Pointer> Latest();
   StatusOr<Copy> OpenCopy() const;
   // False if the entry is no longer in the feed.
-  bool ReadFeed(uint64_t* position, server::AppliedEntry* applied) const;
-  std::optional<std::vector<server::AppliedEntry>> ReadFeedFrom(
+  bool ReadFeed(uint64_t* position, node::AppliedEntry* applied) const;
+  std::optional<std::vector<node::AppliedEntry>> ReadFeedFrom(
       LogIndex first, const Feed::End& end) const;
   // False if `copy` cannot follow the feed any more.
   bool Advance(Copy* copy) const;
@@ -62,7 +62,7 @@ class Replica {
   bool NeedsReplacement();
   void ReplaceIfDue();
 
-  const server::ReadOnlyOptions options_;
+  const node::ReadOnlyOptions options_;
   Feed* const feed_;
   const std::shared_ptr<CurrentStore> current_;
 

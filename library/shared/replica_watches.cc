@@ -14,7 +14,7 @@ namespace strata::embed::shared {
 // Keeps the promise of Store::HoldChanges. A store removes nothing that was
 // compacted after it was opened, but its replacement lacks those changes. So
 // the old store stays until the hub has passed its last revision.
-class ReplicaWatches::WatchedStore final : public server::ReplaceableStore {
+class ReplicaWatches::WatchedStore final : public node::ReplaceableStore {
  public:
   explicit WatchedStore(const StorePointer& store)
       : ReplaceableStore({store, store->mutable_store()}), newest_(store) {}

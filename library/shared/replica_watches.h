@@ -15,7 +15,7 @@ namespace strata::embed::shared {
 // time to time. Used by one thread at a time; its readers by any.
 class ReplicaWatches {
  public:
-  using StorePointer = std::shared_ptr<server::ReadOnlyStore>;
+  using StorePointer = std::shared_ptr<node::ReadOnlyStore>;
 
   // `feeder` must outlive this object.
   ReplicaWatches(const StorePointer& store, Loop* feeder);

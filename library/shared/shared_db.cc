@@ -199,7 +199,7 @@ Status SharedDb::Join(const std::string& directory, DirectoryEnv* env) {
         std::min(options_.max_request_bytes, own.max_request_bytes);
   }
   // The writer records its level in the files.
-  const server::ReadOnlyOptions reading = {
+  const node::ReadOnlyOptions reading = {
       .data_dir = directory,
       .env = env,
       .logger = &replica_logger_,
@@ -244,14 +244,14 @@ bool SharedDb::IsExpiryBehind() const {
   const Timestamp next = participant_->memory()->next_deadline;
   return next < engine::kLastDeadline &&
          next <=
-             engine::TimestampOf(clock_->WallNow()) - server::Expirer::kGrace &&
+             engine::TimestampOf(clock_->WallNow()) - node::Expirer::kGrace &&
          !OnLibraryThread();
 }
 
 Status SharedDb::BeforeRead(const KeyRange& range, Revision revision) const {
   if (revision > Revision() || !IsExpiryBehind()) return Status::Ok();
   InternalRaftRequest reads;
-  server::ToProto(RangeRequest{.range = range}, reads.mutable_range());
+  node::ToProto(RangeRequest{.range = range}, reads.mutable_range());
   return AwaitExpiry(reads);
 }
 
@@ -273,7 +273,7 @@ Status SharedDb::Snapshot(const std::string& path) {
   ASSIGN_OR_RETURN(const CurrentStore::Pointer store, replica_->Freeze());
   return snapshot::WriteDbSnapshotFile(
       options_.env, path,
-      std::bind_front(&server::ReadOnlyStore::WriteSnapshot, store));
+      std::bind_front(&node::ReadOnlyStore::WriteSnapshot, store));
 }
 
 template <typename Result>
@@ -305,26 +305,26 @@ StatusOr<Result> SharedDb::Submit(const InternalRaftRequest& request,
 
 StatusOr<PutResult> SharedDb::Put(const PutRequest& request) {
   InternalRaftRequest write;
-  server::ToProto(request, write.mutable_put());
+  node::ToProto(request, write.mutable_put());
   const api::TakenAuthor author;
   author.SetIn(write.mutable_put());
-  return Submit<PutResult>(write, server::CheckPut(write.put()));
+  return Submit<PutResult>(write, node::CheckPut(write.put()));
 }
 
 StatusOr<DeleteRangeResult> SharedDb::DeleteRange(
     const DeleteRangeRequest& request) {
   InternalRaftRequest write;
-  server::ToProto(request, write.mutable_delete_range());
+  node::ToProto(request, write.mutable_delete_range());
   const api::TakenAuthor author;
   author.SetIn(write.mutable_delete_range());
   return Submit<DeleteRangeResult>(
-      write, server::CheckDeleteRange(write.delete_range()));
+      write, node::CheckDeleteRange(write.delete_range()));
 }
 
 StatusOr<WriteResult> SharedDb::Write(const WriteBatch& batch,
                                       const WriteOptions& options) {
   InternalRaftRequest write;
-  server::ToProto(api::TxnOf(batch.WithoutOverlaps()), write.mutable_txn());
+  node::ToProto(api::TxnOf(batch.WithoutOverlaps()), write.mutable_txn());
   const api::TakenAuthor author;
   author.SetIn(write.mutable_txn());
   // The parts into which a deleted range was split count as one operation.
@@ -332,7 +332,7 @@ StatusOr<WriteResult> SharedDb::Write(const WriteBatch& batch,
       batch.size() <= options_.max_txn_ops ? INT64_MAX : max_txn_ops();
   ASSIGN_OR_RETURN(
       const TxnResult result,
-      Submit<TxnResult>(write, server::CheckTxn(write.txn(), max_ops),
+      Submit<TxnResult>(write, node::CheckTxn(write.txn(), max_ops),
                         options.sync));
   return WriteResult{result.revision, !engine::HasChanged(result)};
 }
@@ -341,21 +341,21 @@ StatusOr<TxnResult> SharedDb::Txn(const TxnRequest& request) {
   RETURN_IF_ERROR(CheckTxnShape(request));
   if (!engine::HasWrite(request)) {
     InternalRaftRequest reads;
-    server::ToProto(request, reads.mutable_txn());
-    if (server::IsProbe(reads.txn())) {
-      return server::AnswerProbe(reads.txn(), options_.max_txn_ops,
+    node::ToProto(request, reads.mutable_txn());
+    if (node::IsProbe(reads.txn())) {
+      return node::AnswerProbe(reads.txn(), options_.max_txn_ops,
                                  options_.max_request_bytes, nullptr);
     }
     if (IsExpiryBehind()) RETURN_IF_ERROR(AwaitExpiry(reads));
-    RETURN_IF_ERROR(server::CheckTxn(reads.txn(), max_txn_ops()));
+    RETURN_IF_ERROR(node::CheckTxn(reads.txn(), max_txn_ops()));
     return ReadKeyless(
         [&](HeldStore store) { return ReadTxn(*store, reads.txn()); });
   }
   InternalRaftRequest write;
-  server::ToProto(request, write.mutable_txn());
+  node::ToProto(request, write.mutable_txn());
   const api::TakenAuthor author;
   author.SetIn(write.mutable_txn());
-  return Submit<TxnResult>(write, server::CheckTxn(write.txn(), max_txn_ops()));
+  return Submit<TxnResult>(write, node::CheckTxn(write.txn(), max_txn_ops()));
 }
 
 StatusOr<LeaseId> SharedDb::GrantLease(int64_t ttl_seconds, LeaseId id) {

@@ -73,7 +73,7 @@ static_assert(sizeof(SharedMemory) == 6'353'152, "change kStateVersion too");
 
 struct SharedPaths {
   explicit SharedPaths(const std::string& directory)
-      : folder(server::layout::InMember(directory, server::layout::kProcesses)),
+      : folder(node::layout::InMember(directory, node::layout::kProcesses)),
         state(JoinPath(folder, "state")),
         leases(JoinPath(folder, "leases")) {}
 

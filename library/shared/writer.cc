@@ -23,11 +23,11 @@ using etcdserverpb::InternalRaftRequest;
 constexpr Duration kExtensionInterval = std::chrono::milliseconds(250);
 constexpr Duration kGatherMax = std::chrono::milliseconds(2);
 
-StatusOr<WriteReply> ToReply(StatusOr<server::ApplyResult>* applied) {
+StatusOr<WriteReply> ToReply(StatusOr<node::ApplyResult>* applied) {
   RETURN_IF_ERROR(applied->status());
   return std::visit(
       []<typename Result>(Result& result) -> WriteReply {
-        if constexpr (std::is_same_v<Result, server::LeaseGrantResult>) {
+        if constexpr (std::is_same_v<Result, node::LeaseGrantResult>) {
           return result.id;
         } else if constexpr (std::is_convertible_v<Result, WriteReply>) {
           return std::move(result);
@@ -134,7 +134,7 @@ void Writer::OnRevoking(std::vector<std::string> keys) {
 }
 
 void Writer::OnApplied(const InternalRaftRequest& request, LogIndex index,
-                       Term term, StatusOr<server::ApplyResult>* result) {
+                       Term term, StatusOr<node::ApplyResult>* result) {
   const FaultDomain::Effect effect;
   if (effect.refused()) return;
   if (index > memory_->feed.end().index) {
@@ -152,7 +152,7 @@ void Writer::OnApplied(const InternalRaftRequest& request, LogIndex index,
   mailbox_.Answer(request.id(), EncodeReply(ToReply(result)));
 }
 
-// Readers know no leases (server::AppliedEntry).
+// Readers know no leases (node::AppliedEntry).
 void Writer::Publish(const InternalRaftRequest& request, LogIndex index,
                      Term term, const Status& result) {
   if (wipes_feed_ && wipes_feed_.exchange(false)) {
@@ -162,7 +162,7 @@ void Writer::Publish(const InternalRaftRequest& request, LogIndex index,
       result.code() == Code::kPermissionDenied) {
     return memory_->feed.Publish(index, term, {});
   }
-  const auto& message = server::LoggedMessage(request);
+  const auto& message = node::LoggedMessage(request);
   if (message.ByteSizeLong() + revoked_keys_.size() > Feed::kEntryBytesMax) {
     return memory_->feed.Skip(index);
   }
@@ -233,9 +233,9 @@ Status Writer::Dispatch(CallId call, std::vector<Write>* writes) {
 
 Status Writer::AddWrite(CallId call, const Request& request,
                         std::vector<Write>* writes) {
-  server::Command command;
+  node::Command command;
   RETURN_IF_ERROR(
-      server::DecodeCommand({.data = std::string(request.write)}, &command));
+      node::DecodeCommand({.data = std::string(request.write)}, &command));
   auto* const write = std::get_if<InternalRaftRequest>(&command);
   if (write == nullptr) return InternalError("the write is empty");
   write->set_id(call);
@@ -252,8 +252,8 @@ Status Writer::AddWrite(CallId call, const Request& request,
 }
 
 Status Writer::AwaitExpiry(CallId call, const Request& request) {
-  ASSIGN_OR_RETURN(const server::Command command,
-                   server::DecodeCommand({.data = std::string(request.write)}));
+  ASSIGN_OR_RETURN(const node::Command command,
+                   node::DecodeCommand({.data = std::string(request.write)}));
   const auto* const reads = std::get_if<InternalRaftRequest>(&command);
   if (reads == nullptr) return InternalError("the read is empty");
   db_.node()->expirer()->Await(*reads, [this, call](const Status& status) {

@@ -17,7 +17,7 @@ namespace strata::embed::shared {
 
 // Has the store open, and serves the calls of all processes. Exists only while
 // its process holds kWriterLock. Used by one thread at a time.
-class Writer final : private server::ApplyHook {
+class Writer final : private node::ApplyHook {
  public:
   Writer(const std::string& directory, const DbOptions& options,
          SharedMemory* memory);
@@ -44,7 +44,7 @@ class Writer final : private server::ApplyHook {
   void OnRevoking(std::vector<std::string> keys) override;
   void OnApplied(const etcdserverpb::InternalRaftRequest& request,
                  LogIndex index, Term term,
-                 StatusOr<server::ApplyResult>* result) override;
+                 StatusOr<node::ApplyResult>* result) override;
   void OnNextDeadline(Timestamp next) override {
     memory_->next_deadline = next;
   }

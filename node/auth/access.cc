@@ -6,7 +6,7 @@
 
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -152,4 +152,4 @@ Status Access::Check(const InternalRaftRequest& request,
   return Status::Ok();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

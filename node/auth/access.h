@@ -12,7 +12,7 @@
 #include "node/auth/key_permissions.h"
 #include "node/auth/tokens.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // A user with the combined permissions of its roles. Rebuilt when either
 // changes.
@@ -76,4 +76,4 @@ class Access {
   Status refused_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

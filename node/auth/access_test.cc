@@ -6,7 +6,7 @@
 
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -136,4 +136,4 @@ TEST(AccessTest, UsersSeeThemselves) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "node/auth/simple_tokens.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // The member's own requests run as this user, as in etcd.
@@ -141,4 +141,4 @@ void Auth::NameRoot(etcdserverpb::InternalRaftRequest* request) const {
   request->mutable_header()->set_without_login(true);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

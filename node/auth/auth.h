@@ -15,7 +15,7 @@
 #include "node/common/options.h"
 #include "strata/level.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Authentication and authorization for a member's services. Thread-safe.
 class Auth {
@@ -74,4 +74,4 @@ class Auth {
   mutable std::atomic<Time> next_hint_ = Time::min();
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

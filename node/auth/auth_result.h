@@ -7,7 +7,7 @@
 #include "base/types.h"
 #include "node/proto/auth.pb.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The result of an auth entry. Each kind of request sets some of the fields.
 struct AuthResult {
@@ -19,4 +19,4 @@ struct AuthResult {
   std::vector<authpb::Permission> permissions = {};  // a role's
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -12,7 +12,7 @@
 #include "node/auth/password.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -518,4 +518,4 @@ void AuthStore::RefreshThoseOf(const std::string& role) {
   }
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

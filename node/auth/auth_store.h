@@ -18,7 +18,7 @@
 #include "node/auth/tokens.h"
 #include "strata/level.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Users, roles and their permissions: part of the replicated state, stored in
 // the auth tables in etcd's format. Changed by the apply thread; read by any.
@@ -131,4 +131,4 @@ class AuthStore {
       GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -11,7 +11,7 @@
 #include "node/auth/simple_tokens.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -214,4 +214,4 @@ TEST_F(AuthStoreTest, ALoginIsForgottenWithItsUser) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

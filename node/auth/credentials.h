@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace strata::server {
+namespace strata::node {
 
 class CallBudget;    // node/limits/load/budget.h
 class CallOrigin;    // node/limits/load/call_origin.h
@@ -54,4 +54,4 @@ struct KeptCredentials {
   std::string peer_certificate;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -12,7 +12,7 @@
 #include <array>
 #include <utility>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 template <auto free>
@@ -269,4 +269,4 @@ bool JwtKey::Verify(std::string_view text, std::string_view signature) const {
              text.size()) == 1;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 
 #include "base/status.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Signs and verifies with one of the JWT algorithms: HS, RS, PS and ES with
 // 256, 384 or 512, and EdDSA. Thread-safe.
@@ -54,4 +54,4 @@ class JwtKey {
   bool may_sign_ = false;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -9,7 +9,7 @@
 
 #include "base/base64.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using Json = nlohmann::json;
@@ -204,4 +204,4 @@ StatusOr<std::string> JwtTokens::Issue(std::string_view, LogIndex,
   return text + "." + EncodeBase64Url(signature);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

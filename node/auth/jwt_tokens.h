@@ -14,7 +14,7 @@
 #include "node/auth/tokens.h"
 #include "node/common/options.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // JSON Web Tokens, which any holder of the key can verify without shared state.
 // A token names the user and the auth revision, so users must log in again
@@ -69,4 +69,4 @@ class JwtTokens final : public Tokens {
   std::unordered_map<std::string, Seen> seen_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

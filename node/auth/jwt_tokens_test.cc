@@ -11,7 +11,7 @@
 #include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using std::chrono::seconds;
@@ -196,4 +196,4 @@ TEST_F(JwtTokensTest, AnotherMethodIsNobodys) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-namespace strata::server {
+namespace strata::node {
 
 void KeyPermissions::Grant(const KeyRange& range) {
   if (range.key.empty()) return;
@@ -44,4 +44,4 @@ bool KeyPermissions::Covers(const KeyRange& range) const {
   return !range.open_ended() && range.end <= found->end;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -6,7 +6,7 @@
 
 #include "engine/key_bounds.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The keys that a user may read, or write: all ranges that the user's roles
 // grant, merged once, so that a check is one search. A value.
@@ -37,4 +37,4 @@ class KeyPermissions {
   std::vector<KeyBounds> merged_;   // in order, with gaps between them
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

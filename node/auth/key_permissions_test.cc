@@ -7,7 +7,7 @@
 
 #include "base/random.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using std::string_view_literals::operator""sv;
@@ -80,4 +80,4 @@ TEST(KeyPermissionsTest, CoversWhatIsCoveredKeyByKey) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

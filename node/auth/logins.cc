@@ -7,7 +7,7 @@
 
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // A dummy hash of the same cost: 53 characters that no known password hashes
@@ -143,4 +143,4 @@ void Logins::Remember(const Digest& digest) {
   known_since_.pop_front();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

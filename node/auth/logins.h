@@ -15,7 +15,7 @@
 #include "base/status.h"
 #include "node/auth/password.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Fills the bytes from a cryptographically secure source.
 using SecretSource = std::function<void(std::span<char>)>;
@@ -98,4 +98,4 @@ class Logins : public std::enable_shared_from_this<Logins> {
   std::deque<Digest> known_since_ GUARDED_BY(mutex_);  // the oldest first
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

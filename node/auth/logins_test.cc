@@ -12,7 +12,7 @@
 #include "base/testing/sim_loop.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 class LoginsTest : public testing::Test {
@@ -175,4 +175,4 @@ TEST_F(LoginsTest, RefusesWhenTooManyWait) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 
 #include <memory>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr size_t kPrefixBytes = 4;  // "$2a$"
@@ -65,4 +65,4 @@ bool IsPassword(std::string_view password, std::string_view hash) {
              0;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

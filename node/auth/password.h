@@ -9,7 +9,7 @@
 
 // Password hashes in etcd's format: bcrypt, "$2a$10$...". These functions are
 // slow by design; each step of the cost doubles the time.
-namespace strata::server {
+namespace strata::node {
 
 inline constexpr int kMinBcryptCost = 4;
 inline constexpr int kMaxBcryptCost = 31;
@@ -28,4 +28,4 @@ StatusOr<std::string> HashPassword(std::string_view password, int cost,
 // Also false if `hash` is not a bcrypt hash.
 bool IsPassword(std::string_view password, std::string_view hash);
 
-}  // namespace strata::server
+}  // namespace strata::node

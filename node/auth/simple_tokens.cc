@@ -9,7 +9,7 @@
 #include "base/bytes.h"
 #include "base/numbers.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr std::string_view kLetters =
@@ -180,4 +180,4 @@ void SimpleTokens::DropOld(size_t keep) {
   }
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

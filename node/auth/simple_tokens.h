@@ -15,7 +15,7 @@
 #include "node/auth/tokens.h"
 #include "strata/level.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // etcd's simple tokens: sixteen random letters, a dot, and a number that
 // identifies the login's log entry. Each member keeps a token in memory for as
@@ -81,4 +81,4 @@ class SimpleTokens final : public Tokens {
       GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -7,7 +7,7 @@
 
 #include "base/testing/sim_loop.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using std::chrono::seconds;
@@ -115,4 +115,4 @@ TEST_F(SimpleTokensTest, ForgetsOneUserOrAll) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

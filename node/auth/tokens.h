@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "base/types.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The identity of a caller, as this member knows it.
 struct Caller {
@@ -44,4 +44,4 @@ class Tokens {
   virtual void ForgetAll() = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -1,6 +1,6 @@
 #include "node/common/base_call.h"
 
-namespace strata::server {
+namespace strata::node {
 
 std::string BaseCall::Encode() const { return wire::Encode(*this); }
 
@@ -10,4 +10,4 @@ StatusOr<BaseCall> BaseCall::Decode(std::string_view bytes) {
   return InvalidArgumentError("cannot decode the message of TakeBase");
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "base/wire_fields.h"
 
 // The gRPC method behind `stratactl archive base`, in protobuf's wire format.
-namespace strata::server {
+namespace strata::node {
 
 inline constexpr char kTakeBaseMethod[] = "/strata.Archive/TakeBase";
 
@@ -25,11 +25,11 @@ struct BaseCall {
   static StatusOr<BaseCall> Decode(std::string_view bytes);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node
 
 namespace strata::wire {
 
-void Fields(auto& io, server::BaseCall& m) {
+void Fields(auto& io, node::BaseCall& m) {
   io(1, "ticket", m.ticket, kAlways | kAudited);
   io(2, "timeline", m.timeline, kAlways | kNoKey);
   io(3, "revision", m.revision, kAlways);

@@ -4,7 +4,7 @@
 
 #include "base/status.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // What all members of a cluster must have before any of them may use it.
 enum class Feature { kDeadlines, kKeptHistory };
@@ -23,4 +23,4 @@ inline Status Unsupported(Feature feature, const std::string& why) {
       .WithReason(Reason::kDeadlinesUnsupported);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

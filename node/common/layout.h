@@ -6,7 +6,7 @@
 
 // The name of every entry of a data directory. They are a stored format. The
 // module that owns an entry names the files below it.
-namespace strata::server::layout {
+namespace strata::node::layout {
 
 // In the data directory. etcd knows the first two.
 inline constexpr char kMember[] = "member";
@@ -66,4 +66,4 @@ inline std::string NextToLog(const std::string& wal_dir, const char* entry) {
   return WithoutLastSlashes(wal_dir) + "." + entry;
 }
 
-}  // namespace strata::server::layout
+}  // namespace strata::node::layout

@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "base/types.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // What a server's replication plug-in can offer beyond strata::Replication, by
 // also deriving from this class.
@@ -36,4 +36,4 @@ class LogServices {
   virtual Usage usage() const = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

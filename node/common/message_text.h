@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace strata::server {
+namespace strata::node {
 
 // Returns `message` in protobuf's text format, on one line. Use it instead of
 // ShortDebugString(), to which protobuf 30 adds a URL and random spaces.
@@ -18,4 +18,4 @@ inline std::string MessageText(const google::protobuf::Message& message) {
   return text;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -29,7 +29,7 @@ namespace strata::raft {
 class Transport;  // raft/shell/transport.h
 }
 
-namespace strata::server {
+namespace strata::node {
 
 class ApplyHook;      // node/state/apply_hook.h
 class EntryObserver;  // node/state/entry_observer.h
@@ -248,4 +248,4 @@ struct NodeDeps {
   ApplyHook* apply_hook = nullptr;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

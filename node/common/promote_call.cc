@@ -1,6 +1,6 @@
 #include "node/common/promote_call.h"
 
-namespace strata::server {
+namespace strata::node {
 
 std::string PromoteRequest::Encode() const { return wire::Encode(*this); }
 
@@ -18,4 +18,4 @@ StatusOr<PromoteResponse> PromoteResponse::Decode(std::string_view bytes) {
   return DataLossError("cannot decode the response of the standby");
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

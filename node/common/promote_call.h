@@ -11,7 +11,7 @@
 // The gRPC method behind `stratactl standby promote`, and its two messages in
 // protobuf's wire format. The call is idempotent, so a client repeats it until
 // the response says `promoted`.
-namespace strata::server {
+namespace strata::node {
 
 inline constexpr char kPromoteMethod[] = "/strata.Standby/Promote";
 
@@ -42,16 +42,16 @@ struct PromoteResponse {
   static StatusOr<PromoteResponse> Decode(std::string_view bytes);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node
 
 namespace strata::wire {
 
-void Fields(auto& io, server::PromoteRequest& m) {
+void Fields(auto& io, node::PromoteRequest& m) {
   io(1, "force", m.force, kAlways | kAudited);
   io(2, "keep_revision", m.keep_revision, kAlways | kAudited);
 }
 
-void Fields(auto& io, server::PromoteResponse& m) {
+void Fields(auto& io, node::PromoteResponse& m) {
   io(1, "promoted", m.promoted, kAlways);
   io(2, "last_revision", m.last_revision, kAlways);
   io(3, "first_revision", m.first_revision, kAlways);

@@ -7,7 +7,7 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Runs an object's functions on a loop that outlives the object. Declare it as
 // the last member, so that it stops first. Thread-safe.
@@ -49,4 +49,4 @@ class Tasks {
   const std::shared_ptr<State> state_ = std::make_shared<State>();
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -14,7 +14,7 @@
 #include "node/state/command.h"
 #include "node/state/removed.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Members agree on the least version while some of them have never started.
@@ -246,4 +246,4 @@ Status CheckLog(const NodeOptions& options, const NodeDeps& world,
   return CheckEntries(options, world, log, dir, departure).status();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -13,7 +13,7 @@
 #include "node/common/options.h"
 #include "wal/wal.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // How a member leaves its cluster (--force-new-cluster): `entries` replace
 // everything in the log after index `last`.
@@ -43,4 +43,4 @@ Status CheckLog(const NodeOptions& options, const NodeDeps& world,
                 const WalContent& log, DataDir* dir,
                 std::optional<Departure>* departure);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -20,7 +20,7 @@
 #include "node/common/layout.h"
 #include "wal/unsynced_log.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 WalOptions MakeWalOptions(const NodeOptions& options, const NodeDeps& world) {
@@ -567,4 +567,4 @@ StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
   return dir;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

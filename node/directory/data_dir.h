@@ -11,7 +11,7 @@
 #include "snapshot/snap_file.h"
 #include "wal/wal.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Where things are in a data directory, as etcd lays it out.
 struct DataPaths {
@@ -78,4 +78,4 @@ StatusOr<std::unique_ptr<engine::Backend>> OpenTables(
 StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
                               const NodeDeps& world);
 
-}  // namespace strata::server
+}  // namespace strata::node

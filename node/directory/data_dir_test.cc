@@ -18,7 +18,7 @@
 #include "node/testing/sim_node.h"
 #include "snapshot/db_snapshot.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using std::chrono::seconds;
@@ -324,4 +324,4 @@ TEST_F(DataDirTest, ALargeSnapshotIsRestoredWholeOrNotAtAll) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

@@ -6,7 +6,7 @@
 #include "base/wire.h"
 #include "node/state/cluster.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // etcdserverpb.Metadata.
@@ -110,4 +110,4 @@ raft::Entry MoveVoter(MemberId member, const std::vector<std::string>& urls,
                    index, term);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

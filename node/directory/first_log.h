@@ -9,7 +9,7 @@
 #include "raft/types.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Pure functions that build, in etcd's format, the start of a log and the
 // entries that turn one member into a cluster of its own.
@@ -44,4 +44,4 @@ StatusOr<std::vector<raft::Entry>> RemoveOthers(
 raft::Entry MoveVoter(MemberId member, const std::vector<std::string>& urls,
                       LogIndex index, Term term);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/strings.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 uint64_t Sha1Prefix(std::string_view bytes) {
@@ -94,4 +94,4 @@ StatusOr<snapshot::MemberRecord> FindLocalMember(
                               "\" in the initial cluster configuration");
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

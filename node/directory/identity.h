@@ -8,7 +8,7 @@
 #include "base/types.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Computes IDs as etcd does for a cluster that is started from its flags, so
 // that the same flags give the same IDs. Pure functions.
@@ -33,4 +33,4 @@ StatusOr<snapshot::MemberRecord> FindLocalMember(
     const std::vector<snapshot::MemberRecord>& members, std::string_view name,
     std::vector<std::string> advertise_peer_urls);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // The IDs that etcd prints for a member started without flags.
@@ -51,4 +51,4 @@ TEST(Identity, FindsTheLocalMember) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

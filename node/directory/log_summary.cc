@@ -12,7 +12,7 @@
 #include "wal/format.h"
 #include "wal/reader.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr size_t kSummaryNumbers = 7;  // without `removed`
@@ -180,4 +180,4 @@ StatusOr<LogSummary> ReadLogSummary(Env* env, const std::string& directory) {
   return DataLossError(directory + " has no metadata record");
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

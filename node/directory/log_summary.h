@@ -12,7 +12,7 @@
 #include "base/types.h"
 #include "node/cluster/lineage/history.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // As much of a member's log as a recovery compares. A plain value.
 struct LogSummary {
@@ -58,4 +58,4 @@ std::string PointText(const LogSummary::Point& point);
 // if it does not say whose log it is. Other damage ends the summary early.
 StatusOr<LogSummary> ReadLogSummary(Env* env, const std::string& directory);
 
-}  // namespace strata::server
+}  // namespace strata::node

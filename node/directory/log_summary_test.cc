@@ -13,7 +13,7 @@
 #include "node/cluster/lineage/history.h"
 #include "wal/wal.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 raft::Entry EntryOfKind(char kind, Term term, LogIndex index) {
@@ -93,4 +93,4 @@ TEST(LogSummaryTest, OnlyWritesThatMayBeCommittedAreLater) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

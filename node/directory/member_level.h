@@ -5,7 +5,7 @@
 #include "base/status.h"
 #include "strata/level.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The level of a member that restarts in, joins or rejoins a cluster of the
 // version `cluster`. `wanted` is its --etcd-level.
@@ -30,4 +30,4 @@ inline StatusOr<Level> MemberLevel(Level cluster, std::optional<Level> wanted,
   return level;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -2,7 +2,7 @@
 
 #include "wal/reader.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 bool BeginsTooLate(const Status& status) {
@@ -33,4 +33,4 @@ Status ExplainLateLog(const Status& status, const std::string& database,
       .WithReason(status.reason());
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -9,7 +9,7 @@
 // A log returns NotFound if it begins after the entry that its reader asks for.
 // The cause is often in another file. Both functions turn that error into
 // DataLoss that names the likely cause, and return any other status unchanged.
-namespace strata::server {
+namespace strata::node {
 
 // For a read from the newest snapshot that the log in `directory` records.
 // Damage in the log may hide that record, and the segments of an earlier
@@ -21,4 +21,4 @@ Status ExplainMissingStart(const Status& status, Env* env,
 Status ExplainLateLog(const Status& status, const std::string& database,
                       LogIndex applied);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -7,7 +7,7 @@
 #include "base/shortage.h"
 #include "node/proto/raft_internal.pb.h"
 
-namespace strata::server {
+namespace strata::node {
 
 etcdserverpb::InternalRaftRequest SelfAttributesRequest(
     const Level& level, MemberId self, const NodeOptions& options) {
@@ -97,4 +97,4 @@ Status Opening::WriteTo(Wal* wal, Logger* logger) {
   return Status::Ok();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

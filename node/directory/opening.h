@@ -13,7 +13,7 @@
 #include "node/replication/id_generator.h"
 #include "wal/wal.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The requests by which a member publishes its name and client URLs, and a
 // leader the cluster version, in the format of `level`. The id is left unset.
@@ -55,4 +55,4 @@ class Opening {
   std::vector<raft::Entry> entries_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

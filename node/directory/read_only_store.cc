@@ -28,7 +28,7 @@
 #include "wal/synced_file.h"
 #include "wal/unsynced_log.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // The pauses between the attempts to read the files.
@@ -390,4 +390,4 @@ StatusOr<std::shared_ptr<ReadOnlyStore>> ReadOnlyStore::OpenFiles(
   }
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

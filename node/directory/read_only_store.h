@@ -15,7 +15,7 @@
 #include "strata/level.h"
 #include "wal/live_log.h"
 
-namespace strata::server {
+namespace strata::node {
 
 struct ReadOnlyOptions {
   std::string data_dir = {};
@@ -108,4 +108,4 @@ class ReadOnlyStore {
   Level level_ = engine::StoreOptions().level;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "engine/meta.h"
 #include "node/state/cluster.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using Records = std::map<std::string, std::string>;
@@ -82,4 +82,4 @@ StatusOr<size_t> RepairTables(const snapshot::Membership& membership,
   return wrong + marks + state + version;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

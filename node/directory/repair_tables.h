@@ -7,7 +7,7 @@
 #include "raft/types.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Makes the tables of `store` agree with the log on the members, the removed
 // members, raft's configuration and the storage version. Returns how many
@@ -21,4 +21,4 @@ StatusOr<size_t> RepairTables(const snapshot::Membership& membership,
                               const raft::ConfState& counted,
                               engine::Store* store);
 
-}  // namespace strata::server
+}  // namespace strata::node

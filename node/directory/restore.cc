@@ -27,7 +27,7 @@
 #include "snapshot/snap_file.h"
 #include "wal/wal.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // A file of whole sectors and 32 bytes more ends in its SHA-256.
@@ -494,4 +494,4 @@ StatusOr<RestoredMember> RestoreSnapshot(Env* env,
   return restored;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -16,7 +16,7 @@
 #include "node/common/options.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The arguments of `etcdutl snapshot restore`.
 struct RestoreOptions {
@@ -122,4 +122,4 @@ Status BumpRevision(engine::Backend* database, Revision revision,
 Status SkipRevisions(const NodeOptions& options, const NodeDeps& world,
                      const snapshot::Membership& membership, Revision revision);
 
-}  // namespace strata::server
+}  // namespace strata::node

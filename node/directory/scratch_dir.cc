@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr char kScratchPrefix[] = "strata-scratch-";
@@ -61,4 +61,4 @@ ScratchDir::~ScratchDir() {
   if (RemoveContent(env_, path_).ok()) env_->RemoveAll(path_).IgnoreError();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "base/env.h"
 #include "base/status.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // An empty directory for work in progress, which the destructor removes. It is
 // locked, so that one that a killed process left behind can be recognized.
@@ -39,4 +39,4 @@ class ScratchDir {
   const std::unique_ptr<File> lock_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

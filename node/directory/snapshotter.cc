@@ -7,7 +7,7 @@
 #include "raft/shell/incoming_snapshot.h"
 #include "node/directory/data_dir.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Delay before retrying a failed snapshot that the cluster requested.
@@ -187,4 +187,4 @@ void Snapshotter::Stop() {
   while (busy_) idle_.Wait(&mutex_);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -13,7 +13,7 @@
 #include "node/stats/node_stats.h"
 #include "wal/wal.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Takes a raft snapshot after a set number of entries or log bytes: flushes the
 // store, writes a `.snap` file with the cluster's members, records it in the
@@ -121,4 +121,4 @@ class Snapshotter {
   LogIndex failed_at_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -4,7 +4,7 @@
 
 #include "node/common/layout.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // The entries that FinishInstall has yet to move. It is the sign of a commit,
@@ -98,4 +98,4 @@ Status MoveEntries(Env* env, const std::string& from, const std::string& to) {
   return env->SyncDir(from);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "node/directory/scratch_dir.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The way in which restored data gets into a data directory: it is built in a
 // locked scratch directory on the same file system, and one rename commits it.
@@ -61,4 +61,4 @@ Status FinishInstall(Env* env, const std::string& data_dir,
 // `to` is missing. After a crash, call it again if `from` still exists.
 Status MoveEntries(Env* env, const std::string& from, const std::string& to);
 
-}  // namespace strata::server
+}  // namespace strata::node

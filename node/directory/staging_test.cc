@@ -8,7 +8,7 @@
 
 #include "base/testing/fake_env.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 struct InstallCase {
@@ -73,4 +73,4 @@ TEST(StagingTest, APowerLossAtAnyOperationLeavesAllOrNothing) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

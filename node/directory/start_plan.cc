@@ -7,7 +7,7 @@
 #include "base/strings.h"
 #include "node/state/removed.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using Action = StartPlan::Action;
@@ -383,4 +383,4 @@ StartPlan DecideStart(const StartFacts& facts) {
   return PlanFirstData(facts);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

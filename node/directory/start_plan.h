@@ -11,7 +11,7 @@
 
 // What the start of a member does with its data directory. The rule: data is
 // set aside only if it is damaged, or if an operator's command gave it up.
-namespace strata::server {
+namespace strata::node {
 
 enum class Contents { kNothing, kRemains, kLog };  // kRemains: data, but no log
 
@@ -149,4 +149,4 @@ struct StartPlan {
 // A pure function. start_plan_test.cc has the table of its cases.
 StartPlan DecideStart(const StartFacts& facts);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -10,7 +10,7 @@
 
 #include "node/state/removed.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using enum StartPlan::Action;
@@ -359,4 +359,4 @@ TEST(StartPlanTest, NoCombinationGivesUpDataWithoutAReason) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

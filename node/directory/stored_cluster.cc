@@ -9,7 +9,7 @@
 #include "engine/meta.h"
 #include "node/state/cluster.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 StatusOr<MemberId> ParseId(const std::string& hex) {
@@ -114,4 +114,4 @@ Status CheckMembersMatch(const snapshot::Membership& membership,
                        HexId(counted.begin()->value()));
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -13,7 +13,7 @@
 #include "snapshot/snap_file.h"
 
 // Reads the cluster state from a database, as of its last applied entry.
-namespace strata::server {
+namespace strata::node {
 
 using TableRows = std::vector<std::pair<std::string, std::string>>;
 // Returns all rows of a small table.
@@ -45,4 +45,4 @@ StatusOr<std::string> StoredClusterVersion(const engine::View& view);
 Status CheckMembersMatch(const snapshot::Membership& membership,
                          const raft::ConfState& conf_state);
 
-}  // namespace strata::server
+}  // namespace strata::node

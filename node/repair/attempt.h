@@ -13,7 +13,7 @@
 #include "node/repair/log_places.h"
 #include "node/repair/page_search.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // The rules and the bookkeeping that a store has recorded for its kept history.
 // The repair compares the sizes in `progress` with the rows that it finds, to
@@ -54,4 +54,4 @@ struct Attempt {
   std::vector<Gap> closed_kept_gaps = {};
 };
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -6,7 +6,7 @@
 #include "engine/index/key_record.h"
 #include "engine/key_value.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // An empty store has revision 1, so its first write gets revision 2.
 inline constexpr engine::ChangeId kFirstChange = {Revision(2), 0};
@@ -43,4 +43,4 @@ inline engine::ChangeId ChangeAt(std::string_view key, engine::ChangeId otherwis
              : otherwise;
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -6,7 +6,7 @@
 #include "engine/btree/page/checksum.h"
 #include "node/repair/findings.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 constexpr uint64_t kPagesPerProgress = 1024;
@@ -245,4 +245,4 @@ StatusOr<DamagedFile::Walked> DamagedFile::Walk(const btree::Bucket& bucket,
   return Walker(this, step, &visit).Run(bucket);
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -11,7 +11,7 @@
 #include "engine/btree/page/meta.h"
 #include "strata/repair.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 namespace btree = engine::btree;
 
@@ -95,4 +95,4 @@ inline btree::Item ItemAt(const btree::Page& page, int i) {
   return item;
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

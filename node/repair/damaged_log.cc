@@ -8,7 +8,7 @@
 #include "wal/synced_file.h"
 #include "wal/unsynced_log.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 StatusOr<DamagedLog> DamagedLog::Open(const std::string& directory,
                                       const RepairOptions* options) {
@@ -170,4 +170,4 @@ Status DamagedLog::ForEach(
   return Status::Ok();
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

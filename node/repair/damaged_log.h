@@ -8,7 +8,7 @@
 #include "strata/repair.h"
 #include "wal/log_files.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // Reads the intact entries of a log. The log may have any contents, or be
 // missing. After damage, reading resumes at the next valid record. This object
@@ -89,4 +89,4 @@ class DamagedLog {
   std::vector<std::string> faults_;
 };
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -2,7 +2,7 @@
 
 #include "engine/backends/btree_backend.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 Status Draft::Open() {
   ASSIGN_OR_RETURN(backend_,
@@ -64,4 +64,4 @@ Status Draft::Scan(engine::Table table, std::string_view from, const Visit& visi
   return row->status();
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

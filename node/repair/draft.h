@@ -8,7 +8,7 @@
 #include "base/env.h"
 #include "engine/backend.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // The draft is the new database file while the repair is writing it. Changes
 // collect in a batch, which is committed when it is full. Nothing is synced,
@@ -55,4 +55,4 @@ class Draft {
   size_t batch_bytes_ = 0;
 };
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

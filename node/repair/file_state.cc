@@ -7,7 +7,7 @@
 #include "engine/key_value.h"
 #include "engine/meta.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 void ReadMetaRow(const btree::Item& row, FileState* state) {
@@ -105,4 +105,4 @@ size_t FileState::CountGaps() const {
   return count;
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

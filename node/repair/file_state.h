@@ -9,7 +9,7 @@
 #include "engine/backend.h"
 #include "node/repair/damaged_file.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // One state of the database: what one commit left, as far as its root page
 // still leads to it. Commits never overwrite pages in use, so a file may have
@@ -68,4 +68,4 @@ struct FileState {
 
 std::optional<engine::Table> TableNamed(std::string_view name);
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

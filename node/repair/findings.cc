@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 Status ShowProgress(const RepairOptions& options, const RepairProgress& now) {
   if (options.progress == nullptr || options.progress(now)) return Status::Ok();
@@ -131,4 +131,4 @@ RepairReport Findings::Report() const {
   return report;
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

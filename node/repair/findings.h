@@ -9,7 +9,7 @@
 #include "engine/backend.h"
 #include "strata/repair.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // Calls RepairOptions::progress, and returns Canceled if that returns false.
 Status ShowProgress(const RepairOptions& options, const RepairProgress& now);
@@ -87,4 +87,4 @@ class Findings {
   RepairReport report_;
 };
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -9,7 +9,7 @@
 #include "node/state/cluster.h"
 #include "node/state/command.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 StatusOr<snapshot::Membership> MembersOf(const DamagedFile& file,
@@ -91,4 +91,4 @@ StatusOr<Identity> Identity::Read(Env* env, const std::string& snap_directory,
   return identity;
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -7,7 +7,7 @@
 #include "snapshot/snap_file.h"
 #include "strata/level.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // The damaged member's name, cluster and level (the etcd release that it
 // emulates), as far as they can still be read. The new store keeps the name and
@@ -29,4 +29,4 @@ struct Identity {
   bool has_logins = false;
 };
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

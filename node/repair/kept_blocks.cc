@@ -10,7 +10,7 @@
 #include "engine/index/time_table.h"
 #include "engine/history/editor.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 // Runs `edit` on kept history, and commits its changes together with the
@@ -332,4 +332,4 @@ Status RewriteJournal(bool restores_entries, Attempt* attempt) {
   return rewriter.Write();
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -8,7 +8,7 @@
 // These functions edit the blocks of kept history in the new database. Each
 // requires a valid table with its rules and its keep::Progress row, and updates
 // the sizes that this row records.
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 inline bool IsBlockOfVersions(std::string_view row_key) {
   return row_key.starts_with(keep::kVersionsRow) ||
@@ -33,4 +33,4 @@ Status AddSpareVersions(const FoundRows& blocks, bool has_whole_journal,
 // table still has.
 Status RewriteJournal(bool restores_entries, Attempt* attempt);
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

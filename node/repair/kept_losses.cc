@@ -10,7 +10,7 @@
 #include "engine/history/keep_requests.h"
 #include "node/repair/rewind.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 keep::Floor TimeOf(const keep::JournalEntry& entry) {
@@ -247,4 +247,4 @@ void AddLossOfAllKeys(const keep::Loss& added,
   add_for(rest);
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -7,7 +7,7 @@
 #include "node/repair/attempt.h"
 #include "node/repair/kept_view.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 using KeyFilter = std::function<bool(std::string_view key)>;
 
@@ -38,4 +38,4 @@ StatusOr<bool> ReplaceLostMarks(KeptView* kept, const KeyFilter& may_lack_mark,
 void AddLossOfAllKeys(const engine::keep::Loss& added,
                       std::vector<engine::keep::Loss>* losses);
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

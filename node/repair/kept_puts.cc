@@ -8,7 +8,7 @@
 #include "node/repair/kept_view.h"
 #include "node/repair/logged_puts.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 // Makes sure that the key table has a row for a put that the journal lists.
@@ -122,4 +122,4 @@ Status CorrectPutsByKeptHistory(CopiedKeys* keys, Attempt* attempt) {
   return DropSavedPuts(kept.get(), draft);
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

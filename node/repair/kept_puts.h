@@ -2,7 +2,7 @@
 
 #include "node/repair/key_table.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // Corrects a damaged key table by what kept history knows of its keys:
 //
@@ -17,4 +17,4 @@ namespace strata::server::repair {
 // REQUIRES: kept history has no invalid row
 Status CorrectPutsByKeptHistory(CopiedKeys* keys, Attempt* attempt);
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -16,7 +16,7 @@
 #include "node/repair/requests.h"
 #include "node/repair/tables.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 // Returns how many purges the store had had before the entries that will be
@@ -369,4 +369,4 @@ Status ReconcileKeptHistory(CopiedKeys* keys, Attempt* attempt) {
   return KeptRepair(keys, attempt).Run();
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -11,7 +11,7 @@
 //   blocks of the journal     nothing but reverts; the versions rebuild them
 //   both                      the past of the rules that have lost versions
 //   the rules or the sizes    the past of all keys, except for single versions
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // Sets Attempt::kept. REQUIRES: CopyTables has run
 Status ReadKeptAccount(Attempt* attempt);
@@ -21,4 +21,4 @@ Status ReadKeptAccount(Attempt* attempt);
 // REQUIRES: ReconcileTables has run, and the log has not been replayed
 Status ReconcileKeptHistory(CopiedKeys* keys, Attempt* attempt);
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

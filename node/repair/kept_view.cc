@@ -6,7 +6,7 @@
 #include "engine/meta.h"
 #include "engine/store/restore.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 StatusOr<std::unique_ptr<KeptView>> KeptView::Open(Draft* draft) {
   std::unique_ptr<KeptView> kept(new KeptView());
@@ -33,4 +33,4 @@ bool KeptView::HasLoss(std::string_view key, Revision at) const {
          });
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

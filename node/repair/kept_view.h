@@ -8,7 +8,7 @@
 #include "engine/history/version_reader.h"
 #include "node/repair/draft.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 namespace keep = engine::keep;
 
@@ -53,4 +53,4 @@ class KeptView {
   keep::BlockCache cache_;
 };
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -16,7 +16,7 @@
 #include "node/repair/row_decoder.h"
 #include "node/repair/saved_index.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 std::vector<ChangeRange> MergeRanges(std::vector<ChangeRange> ranges) {
@@ -479,4 +479,4 @@ StatusOr<CopiedKeys> CopyKeys(Attempt* attempt) {
   return KeyCopier(attempt).Run();
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

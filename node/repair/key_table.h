@@ -10,7 +10,7 @@
 // page, even a free one, is a true part of the history. Two things can go
 // wrong: a row may be missing, and a put may come back although a compaction
 // has erased both it and the delete that followed.
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // What the later steps need to know about the copied key table.
 struct CopiedKeys {
@@ -54,4 +54,4 @@ struct CopiedKeys {
 // REQUIRES: CopyTables and ReadKeptAccount have run
 StatusOr<CopiedKeys> CopyKeys(Attempt* attempt);
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

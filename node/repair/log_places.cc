@@ -9,7 +9,7 @@
 #include "node/repair/requests.h"
 #include "node/state/entry_stamp.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 // Whether the first row of `revision` is one of these writes.
@@ -139,4 +139,4 @@ Revision LogPlaces::LastCompaction(Revision limit) const {
   return last;
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -7,7 +7,7 @@
 #include "node/repair/damaged_log.h"
 #include "node/state/log_place.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // The known places of a log. A place says which revision the store had after an
 // entry (node/state/log_place.h). Places tie the log to the key table when
@@ -50,4 +50,4 @@ class LogPlaces {
   LogIndex last_auth_change_;
 };
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

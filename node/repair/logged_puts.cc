@@ -12,7 +12,7 @@
 #include "node/repair/requests.h"
 #include "node/state/entry_stamp.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 struct LoggedPut {
@@ -142,4 +142,4 @@ Status CopyLastPuts(CopiedKeys* keys, Attempt* attempt) {
   return Status::Ok();
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

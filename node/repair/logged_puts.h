@@ -4,7 +4,7 @@
 
 #include "node/repair/key_table.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // Deadlines, kept versions and the journal refer to a put by its ID, which is
 // its revision and its sub-revision. A restored put must therefore get its true
@@ -24,4 +24,4 @@ inline constexpr uint32_t kFirstUnknownSub = 1 << 30;
 // again at version 1.
 Status CopyLastPuts(CopiedKeys* keys, Attempt* attempt);
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

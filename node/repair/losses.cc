@@ -7,7 +7,7 @@
 #include "engine/store/pinned_reader.h"
 #include "node/repair/kept_losses.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 constexpr std::string_view kLowestKey("\0", 1);
@@ -180,4 +180,4 @@ StatusOr<Revision> Losses::Settle() {
   return last;
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

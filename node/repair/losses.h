@@ -7,7 +7,7 @@
 #include "engine/store/scratch_store.h"
 #include "node/repair/key_table.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // Whether the key's value at `revision`, or now, is kLostValue.
 StatusOr<bool> HasLostValue(const engine::Store& store, std::string_view key,
@@ -67,4 +67,4 @@ class Losses {
   Revision hold_to_;
 };
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -10,7 +10,7 @@
 #include "engine/store/lease_table.h"
 #include "node/repair/findings.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 constexpr uint64_t kSearchedPerProgress = 1024;
@@ -128,4 +128,4 @@ StatusOr<FoundPages> FoundPages::Search(const DamagedFile& file,
   return found;
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

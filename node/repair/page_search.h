@@ -6,7 +6,7 @@
 #include "base/types.h"
 #include "node/repair/damaged_file.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // All intact pages of a file, whether they are in use or free. A page does not
 // say which table it belongs to, so they are classified by the form of their
@@ -42,4 +42,4 @@ struct FoundPages {
 // old password.
 std::optional<engine::Table> RecognizeRow(const btree::Item& row);
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -26,7 +26,7 @@
 #include "node/repair/saved_index.h"
 #include "node/repair/tables.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 using Origin = FileState::Origin;
@@ -496,4 +496,4 @@ StatusOr<RepairReport> RepairDirectory(const std::string& damaged,
   return Repair(node, &options).Run(directory);
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

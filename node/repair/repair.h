@@ -5,7 +5,7 @@
 #include "base/status.h"
 #include "strata/repair.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // Does the work of RepairStore (strata/repair.h). It runs on the caller's
 // thread, and ignores the file modes in `options`, which RepairOptions::env
@@ -14,4 +14,4 @@ StatusOr<RepairReport> RepairDirectory(const std::string& damaged,
                                        const std::string& directory,
                                        const RepairOptions& options);
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -17,7 +17,7 @@
 #include "node/state/applier.h"
 #include "node/state/command.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 using LoggedRequest = etcdserverpb::InternalRaftRequest;
@@ -425,4 +425,4 @@ StatusOr<bool> ReplayLog(const CopiedKeys& keys, Level level,
   return LogReplay(&keys, level, store, attempt).Run(draft);
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -7,7 +7,7 @@
 #include "node/repair/key_table.h"
 #include "strata/level.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // Adds a placeholder for each lease that the replay needs and the new database
 // lacks, because a logged put or revocation fails if its lease does not exist.
@@ -26,4 +26,4 @@ StatusOr<bool> ReplayLog(const CopiedKeys& keys, Level level,
                          const engine::View& draft, engine::ScratchStore* store,
                          Attempt* attempt);
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -8,7 +8,7 @@
 #include "base/env.h"
 #include "node/common/layout.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 using Json = nlohmann::ordered_json;
@@ -79,4 +79,4 @@ void SaveReport(Env* env, const std::string& directory, RepairReport* report) {
     report->warnings.push_back("this report is not saved: " + saved.message());
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -5,7 +5,7 @@
 
 #include "strata/repair.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // Return the report as JSON: ReportSummary has only the counts, and WholeReport
 // also the lists. `directory` is that of the new store.
@@ -18,4 +18,4 @@ nlohmann::ordered_json WholeReport(const std::string& directory,
 // installed, so a failure only adds a warning to `report`.
 void SaveReport(Env* env, const std::string& directory, RepairReport* report);
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

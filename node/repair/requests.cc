@@ -4,7 +4,7 @@
 #include "node/state/command.h"
 #include "node/limits/tenants/stored_limits.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 KeyWrites::KeyWrites(const etcdserverpb::InternalRaftRequest& request)
     : any(request.has_delete_range()) {
@@ -57,4 +57,4 @@ Status ForEachRequest(const DamagedLog& log, LogIndex after,
   });
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -7,7 +7,7 @@
 #include "node/proto/raft_internal.pb.h"
 #include "node/repair/damaged_log.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // What a logged request may do to keys, in any of its branches. Borrows from
 // the request.
@@ -44,4 +44,4 @@ using VisitRequest =
 Status ForEachRequest(const DamagedLog& log, LogIndex after,
                       const VisitRequest& visit);
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -4,7 +4,7 @@
 
 #include "base/crc32c.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 StatusOr<std::optional<LogPlace>> FindPlace(Revision wanted, Revision compacted,
                                             Attempt* attempt) {
@@ -62,4 +62,4 @@ StatusOr<RewoundRows::Check> RewoundRows::Compare(
   return whole ? Check::kSame : Check::kUnproved;
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

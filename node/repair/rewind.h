@@ -7,7 +7,7 @@
 #include "node/repair/attempt.h"
 #include "node/repair/change_range.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // The placeholder value for a put whose key and ID are known, but whose true
 // value is lost. With such a row in place, the replayed requests find the key,
@@ -52,4 +52,4 @@ class RewoundRows {
   std::deque<Sum> rows_;
 };
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

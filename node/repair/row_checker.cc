@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 std::optional<std::string> FaultOfChange(engine::ChangeId id, bool tombstone,
                                          std::string_view row) {
@@ -105,4 +105,4 @@ void RowChecker::CheckChange(engine::btree::PageId page, int element,
       page, "element " + std::to_string(element) + ": " + *fault));
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -11,7 +11,7 @@
 #include "engine/history/check.h"
 #include "engine/key_value.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // Returns what is wrong with a row of the key table, or nothing if it is valid.
 std::optional<std::string> FaultOfChange(engine::ChangeId id, bool tombstone,
@@ -52,4 +52,4 @@ class RowChecker {
   Revision revision_;
 };
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

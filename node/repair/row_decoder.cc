@@ -8,7 +8,7 @@
 #include "engine/btree/zstd/dictionary_files.h"
 #include "node/repair/row_checker.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 using DictionaryBytes = std::map<btree::DictionaryId, std::string>;
@@ -137,4 +137,4 @@ StatusOr<bool> RowDecoder::ForEachRow(
   return all && rows.status().ok();
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -9,7 +9,7 @@
 #include "engine/key_value.h"
 #include "node/repair/attempt.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // A valid row of the key table. Borrows its bytes.
 struct Row {
@@ -45,4 +45,4 @@ class RowDecoder {
   std::string buffer_;
 };
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -7,7 +7,7 @@
 #include "engine/store/index_files.h"
 #include "node/repair/findings.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 // Looks up `key` in one index file, and treats an error as not found. That is
@@ -155,4 +155,4 @@ std::vector<engine::KeyState> SavedIndex::LastChanges(std::string_view key,
   return changes;
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

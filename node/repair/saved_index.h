@@ -8,7 +8,7 @@
 #include "engine/index/sorted_run.h"
 #include "strata/repair.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // The intact index files of a damaged store: a second record of which key each
 // change belongs to, with the checksum of its row. Used by one thread.
@@ -51,4 +51,4 @@ class SavedIndex {
   Revision complete_up_to_;
 };
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -10,7 +10,7 @@
 #include "engine/meta.h"
 #include "engine/store/deadline_rows.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 namespace keep = engine::keep;
@@ -280,4 +280,4 @@ Status SettleAuth(bool was_used, Attempt* attempt) {
   return attempt->draft.Put(engine::Table::kAuth, kEnabledRow, "\1");
 }
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

@@ -8,7 +8,7 @@
 #include "node/repair/change_range.h"
 
 // The repair of all tables but the key table.
-namespace strata::server::repair {
+namespace strata::node::repair {
 
 // Rows found on any intact page, including free ones, that fall into the
 // damaged ranges of a table. They may be older versions of the lost rows. They
@@ -35,4 +35,4 @@ StatusOr<ChangeRanges> FindLostDeadlines(Revision last, Attempt* attempt);
 // the log or a free page shows signs of authentication.
 Status SettleAuth(bool was_used, Attempt* attempt);
 
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair

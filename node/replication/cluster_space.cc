@@ -10,7 +10,7 @@
 #include "node/limits/space/disk_space.h"
 #include "node/limits/space/space_cost.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // An encoded SpaceReport has four flag bits, then the headroom and the reserve
@@ -306,4 +306,4 @@ void ClusterSpace::SetLogBlocked(bool blocked) {
   space_->gate()->SetStall(SpaceGate::Stall::kLogBlocked, blocked);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -11,7 +11,7 @@
 #include "raft/raft.h"
 #include "raft/shell/space_policy.h"
 
-namespace strata::server {
+namespace strata::node {
 
 class DiskSpace;  // node/limits/space/disk_space.h
 
@@ -108,4 +108,4 @@ class ClusterSpace final : public raft::SpacePolicy {
   LogIndex committed_;  // the commit index at the last tick
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -11,7 +11,7 @@
 #include "base/types.h"
 #include "raft/types.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The error for every write to a standby.
 inline Status StandbyRefusal() {
@@ -84,4 +84,4 @@ class EntrySource {
   StandbyProgress progress_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 
 #include "base/types.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Request ids as etcd makes them: two bytes of the member id, five of the wall
 // clock in milliseconds, one of a counter. So ids repeat neither across
@@ -27,4 +27,4 @@ class IdGenerator {
   std::atomic<uint64_t> suffix_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

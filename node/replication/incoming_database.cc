@@ -6,7 +6,7 @@
 #include "engine/btree/page/meta.h"
 #include "engine/btree/zstd/image_writer.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using engine::btree::ImageWriter;
@@ -42,4 +42,4 @@ raft::IncomingOptions StoreDatabaseWith(Compression compression, Env* env) {
                                    : 0};
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

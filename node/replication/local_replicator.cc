@@ -15,7 +15,7 @@
 #include "node/state/log_place.h"
 #include "wal/format.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // The fields of raftpb.Entry; its data is written in place, without a copy of
@@ -386,4 +386,4 @@ void LocalReplicator::Stop() {
   });
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -17,7 +17,7 @@
 #include "wal/unsynced_log.h"
 #include "wal/wal.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The position at which a log continues, as found by replaying it.
 struct LogPosition {
@@ -160,4 +160,4 @@ class LocalReplicator : public Replicator {
   bool stopped_ GUARDED_BY(mutex_) = false;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -6,7 +6,7 @@
 #include "base/status.h"
 #include "node/replication/replicator.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Keeps the store's files behind the log (StoreOptions::before_flush): after a
 // power loss, the log has everything they hold. `log` outlives the store and is
@@ -20,4 +20,4 @@ inline std::function<Status()> LogBeforeStore(
   };
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -3,7 +3,7 @@
 #include "base/status.h"
 #include "node/replication/replicator.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Whether `trouble` means that the local copy no longer belongs to the log, or
 // cannot advance with it. An outage or a refused login does not.
@@ -18,4 +18,4 @@ inline Status CheckLogNotLost(const ReplicatorStatus& status) {
   return IsLogLost(status.trouble) ? status.trouble : Status::Ok();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

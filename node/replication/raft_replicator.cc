@@ -2,7 +2,7 @@
 
 #include "node/limits/space/disk_space.h"
 
-namespace strata::server {
+namespace strata::node {
 
 RaftReplicator::RaftReplicator(raft::ReplicaOptions options,
                                raft::ReplicaDeps deps, NodeCounters* counters,
@@ -41,4 +41,4 @@ void RaftReplicator::Reply(uint64_t id, StatusOr<ApplyResult>&& result,
   proposal.reply(std::move(result));
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -11,7 +11,7 @@
 #include "node/stats/node_stats.h"
 #include "wal/wal.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The Replicator of a member of a Raft cluster. raft::Replica does the work
 // (raft/shell/replica.h). This class passes etcd's requests to it, and supplies
@@ -68,4 +68,4 @@ class RaftReplicator final : public Replicator {
   std::optional<raft::Replica> replica_;  // set by the constructor
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -3,7 +3,7 @@
 #include "node/proto/raft_internal.pb.h"
 #include "node/stats/request_times.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // A request of etcd's v2 API has its id in a field of its own, as in etcd.
 uint64_t Proposal::id() const {
@@ -23,4 +23,4 @@ void Proposal::CountTime(bool decided, Time now) const {
   times->AddProposed(*request, decided, now - proposed);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

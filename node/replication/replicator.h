@@ -27,7 +27,7 @@ namespace etcdserverpb {
 class InternalRaftRequest;
 }
 
-namespace strata::server {
+namespace strata::node {
 
 class RequestTimes;  // node/stats/request_times.h
 
@@ -213,4 +213,4 @@ class Replicator {
   }
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

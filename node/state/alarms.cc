@@ -7,7 +7,7 @@
 #include "node/state/quota.h"
 #include "strata/level.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using etcdserverpb::AlarmRequest;
@@ -142,4 +142,4 @@ bool Alarms::IsRaised(const AlarmRecord& alarm) const {
   return raised_.contains(alarm);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

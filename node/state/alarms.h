@@ -13,7 +13,7 @@
 #include "node/state/apply_result.h"
 #include "node/state/cluster.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Whether the alarm can be raised in a cluster of this version. If not, the
 // response is empty, and the alarm must not be proposed: it stops etcd members.
@@ -67,4 +67,4 @@ class Alarms {
   std::atomic<bool> corrupt_ = false;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -9,7 +9,7 @@
 #include "node/state/quota.h"
 #include "node/testing/fake_member.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr char kNestedPut[] =
@@ -87,4 +87,4 @@ TEST_F(NoSpaceTest, APlainPutIsStillProposed) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

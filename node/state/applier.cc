@@ -13,7 +13,7 @@
 #include "node/limits/tenants/stored_limits.h"
 #include "node/limits/tenants/tenants.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 template <typename Result>
@@ -229,4 +229,4 @@ Status Applier::Replay(const raft::Entry& entry) {
   return Status::Ok();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -15,7 +15,7 @@
 #include "node/state/plain_write.h"
 #include "node/stats/node_stats.h"
 
-namespace strata::server {
+namespace strata::node {
 
 class Tenants;  // node/limits/tenants/tenants.h
 
@@ -119,4 +119,4 @@ class Applier {
   Status damage_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

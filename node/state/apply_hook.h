@@ -8,7 +8,7 @@
 #include "node/proto/raft_internal.pb.h"
 #include "node/state/apply_result.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Receives each request of a single member's log with its result, before the
 // backend can have that entry. So if the process dies first, the replay of the
@@ -33,4 +33,4 @@ class ApplyHook {
   virtual void OnNextDeadline(Timestamp /*next*/) {}
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

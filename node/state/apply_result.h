@@ -8,7 +8,7 @@
 #include "node/auth/auth_result.h"
 #include "node/limits/load/deferred_reads.h"
 
-namespace strata::server {
+namespace strata::node {
 
 struct CompactResult {
   Revision revision;  // the store's current revision
@@ -38,4 +38,4 @@ using ApplyResult = std::variant<std::monostate, PutResult, DeleteRangeResult,
                                  TxnResult, CompactResult, LeaseGrantResult,
                                  AlarmResult, AuthResult, DeferredResult>;
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -6,7 +6,7 @@
 
 #include "engine/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr Duration kRevisionStep = std::chrono::minutes(5);
@@ -96,4 +96,4 @@ void AutoCompactor::Compact(Revision revision) {
   });
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -12,7 +12,7 @@
 #include "base/types.h"
 #include "node/common/options.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Compacts as etcd's automatic compaction does.
 //
@@ -71,4 +71,4 @@ class AutoCompactor {
   Revision last_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "base/etcd_errors.h"
 #include "base/testing/sim_loop.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using std::chrono::hours;
@@ -85,4 +85,4 @@ TEST_F(AutoCompactorTest, TheLastRevisionsAreKept) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

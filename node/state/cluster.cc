@@ -11,7 +11,7 @@
 #include "snapshot/go_json.h"
 #include "strata/level.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr std::string_view kDowngradeKey = "downgrade";
@@ -427,4 +427,4 @@ Status Cluster::CheckUrls(const snapshot::MemberRecord& member) const {
   return Status::Ok();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

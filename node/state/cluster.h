@@ -15,7 +15,7 @@
 #include "node/state/command.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The cluster's version while some member's version is unknown.
 inline constexpr char kLeastVersion[] = "3.0.0";
@@ -132,4 +132,4 @@ class Cluster {
   std::atomic<uint64_t> snapshots_wanted_ = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

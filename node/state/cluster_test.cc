@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr MemberId kVoter(1);
@@ -79,4 +79,4 @@ TEST_F(ClusterTest, AHashWithoutItsPasswordIsHiddenFromEtcd34) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

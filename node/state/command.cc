@@ -19,7 +19,7 @@
 #include "node/cluster/lineage/history.h"
 #include "strata/level.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -298,4 +298,4 @@ StatusOr<V2Put> ParseV2Put(const etcdserverpb::Request& request) {
                             ", cannot be applied: strata has no v2 API");
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

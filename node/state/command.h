@@ -9,7 +9,7 @@
 #include "node/proto/raft_internal.pb.h"
 #include "raft/types.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // A decoded log entry. std::monostate: the empty entry of a new leader.
 using Command = std::variant<std::monostate, raft::ConfChange,
@@ -53,4 +53,4 @@ struct V2Put {
 // Unimplemented for those that would create one.
 StatusOr<V2Put> ParseV2Put(const etcdserverpb::Request& request);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace strata::server {
+namespace strata::node {
 
 void CompactionWaiters::Wait(Revision revision, Done done) {
   Status outcome;
@@ -40,4 +40,4 @@ void CompactionWaiters::GiveUp(const Status& why) {
   for (auto& [at, done] : left) done(why);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -7,7 +7,7 @@
 #include "base/status.h"
 #include "base/types.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The callers that wait for a compaction to free its space. Thread-safe.
 class CompactionWaiters {
@@ -29,4 +29,4 @@ class CompactionWaiters {
   std::multimap<Revision, Done> waiting_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 TEST(CompactionWaitersTest, WaitsForItsRevisionOrALaterOne) {
@@ -37,4 +37,4 @@ TEST(CompactionWaitersTest, GivingUpFailsAllThatWouldWait) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

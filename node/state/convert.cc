@@ -3,7 +3,7 @@
 #include "engine/store/own_compares.h"
 #include "engine/store/ttl.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // The enums have etcd's numbers.
@@ -104,26 +104,26 @@ struct OpToProto {
     if (!op->has_request_range()) {
       op->set_allocated_request_range(new etcdserverpb::RangeRequest);
     }
-    server::ToProto(request, op->mutable_request_range());
+    node::ToProto(request, op->mutable_request_range());
   }
   void operator()(const PutRequest& request) const {
     if (!op->has_request_put()) {
       op->set_allocated_request_put(new etcdserverpb::PutRequest);
     }
-    server::ToProto(request, op->mutable_request_put());
+    node::ToProto(request, op->mutable_request_put());
   }
   void operator()(const DeleteRangeRequest& request) const {
     if (!op->has_request_delete_range()) {
       op->set_allocated_request_delete_range(
           new etcdserverpb::DeleteRangeRequest);
     }
-    server::ToProto(request, op->mutable_request_delete_range());
+    node::ToProto(request, op->mutable_request_delete_range());
   }
   void operator()(const std::unique_ptr<TxnRequest>& request) const {
     if (!op->has_request_txn()) {
       op->set_allocated_request_txn(new etcdserverpb::TxnRequest);
     }
-    server::ToProto(*request, op->mutable_request_txn());
+    node::ToProto(*request, op->mutable_request_txn());
   }
 };
 
@@ -229,4 +229,4 @@ void ToProto(const TxnRequest& request, etcdserverpb::TxnRequest* message) {
   OverwriteOps(request.failure, message->mutable_failure());
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

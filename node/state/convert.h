@@ -6,7 +6,7 @@
 // Converts between etcd's messages and the store's requests. The results of
 // FromProto borrow bytes from the message. An unknown enum value is kept;
 // validation and the store then treat it as etcd does.
-namespace strata::server {
+namespace strata::node {
 
 RangeRequest FromProto(const etcdserverpb::RangeRequest& request);
 PutRequest FromProto(const etcdserverpb::PutRequest& request);
@@ -20,4 +20,4 @@ void ToProto(const DeleteRangeRequest& request,
              etcdserverpb::DeleteRangeRequest* message);
 void ToProto(const TxnRequest& request, etcdserverpb::TxnRequest* message);
 
-}  // namespace strata::server
+}  // namespace strata::node

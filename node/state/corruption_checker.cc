@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/loop/run_and_wait.h"
 
-namespace strata::server {
+namespace strata::node {
 
 class CorruptionChecker::State
     : public std::enable_shared_from_this<CorruptionChecker::State> {
@@ -263,4 +263,4 @@ CorruptionChecker::~CorruptionChecker() = default;
 void CorruptionChecker::Start() { state_->Start(); }
 void CorruptionChecker::Stop() { state_->Stop(); }
 
-}  // namespace strata::server
+}  // namespace strata::node

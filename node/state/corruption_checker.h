@@ -12,7 +12,7 @@
 #include "engine/store/store.h"
 #include "node/common/options.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // A member's hash of its keys, up to the requested revision.
 struct MemberHash {
@@ -62,4 +62,4 @@ class CorruptionChecker {
   const std::shared_ptr<State> state_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "engine/store/own_compares.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using CompareMessage = etcdserverpb::Compare;
@@ -147,4 +147,4 @@ StatusOr<TxnResult> AnswerProbe(const etcdserverpb::TxnRequest& probe,
   return TxnResult{.succeeded = true, .responses = {}};
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -18,7 +18,7 @@
 //                                                                    c exists"
 //
 // A guard that is not replaced is false. Any thread.
-namespace strata::server {
+namespace strata::node {
 
 // By how much the second form may exceed the limit on requests.
 inline constexpr uint64_t kMaxGuardBytes = 8 << 20;
@@ -40,4 +40,4 @@ StatusOr<TxnResult> AnswerProbe(const etcdserverpb::TxnRequest& probe,
                                 uint64_t max_ops, uint64_t max_bytes,
                                 const engine::Store* expanding);
 
-}  // namespace strata::server
+}  // namespace strata::node

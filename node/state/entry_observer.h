@@ -7,7 +7,7 @@
 #include "base/types.h"
 #include "raft/types.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The state of a store after one log entry.
 struct AppliedPoint {
@@ -72,4 +72,4 @@ class EntryObserver {
   virtual Status Refusal() const { return Status::Ok(); }
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 
 // The time and the user of a log entry. The member that proposes a request
 // writes them into its header, so every member and every replay agree.
-namespace strata::server {
+namespace strata::node {
 
 // The encoded size of RequestHeader.time_micros.
 inline constexpr uint64_t kEntryTimeBytes = 3 + 8;
@@ -47,4 +47,4 @@ inline engine::Stamp StampOf(const etcdserverpb::InternalRaftRequest& request) {
   return stamp;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -10,7 +10,7 @@
 #include "engine/stamp.h"
 #include "engine/store/pinned_reader.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // With a short retention, an ordinary pause would be reported.
@@ -105,4 +105,4 @@ Revision HistoryAge::OldestToKeep(int64_t wall_now) {
   return keep;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

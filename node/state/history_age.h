@@ -7,7 +7,7 @@
 #include "base/types.h"
 #include "engine/store/store.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The stored time of a readable revision, if it has one.
 std::optional<Timestamp> TimeOfRevision(const engine::Store& store,
@@ -52,4 +52,4 @@ class HistoryAge {
   DowntimeWatch downtime_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "engine/store/lease_table.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // The number of leases examined per step of the loop.
@@ -402,4 +402,4 @@ void Lessor::EndCheckpoint(const LeftOf& leases, const Status& status) {
   ScheduleWork();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -18,7 +18,7 @@
 #include "base/types.h"
 #include "engine/store/lease_table.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Expires leases by the leader's clock. The log says which leases exist and
 // their TTLs (engine/store/lease_table.h); this class tracks their remaining
@@ -182,4 +182,4 @@ class Lessor {
   Loop::TimerId work_timer_ GUARDED_BY(mutex_) = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

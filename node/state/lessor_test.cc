@@ -9,7 +9,7 @@
 #include "base/testing/sim_loop.h"
 #include "engine/store/lease_table.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using std::chrono::milliseconds;
@@ -374,4 +374,4 @@ TEST_F(LessorTest, TheLongestLeaseDoesNotOverflow) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

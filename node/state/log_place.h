@@ -6,7 +6,7 @@
 #include "base/types.h"
 #include "node/proto/raft_internal.pb.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The store had `revision` after the entry `index`. Entries carry a recent
 // place, so that a repair finds it without the database's root.
@@ -58,4 +58,4 @@ class LastPlace {
   std::atomic<int64_t> revision_ = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

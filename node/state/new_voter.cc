@@ -2,7 +2,7 @@
 
 #include "snapshot/go_json.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr char kField[] = "becomesVoter";
@@ -25,4 +25,4 @@ bool IsAmongOurs(const raft::ConfChange& change) {
   return field != nullptr && field->is_boolean();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -20,7 +20,7 @@
 // rule. An etcd member that joins later must not read a change from the log
 // that goes beyond its own rule: it gets a raft snapshot instead
 // (Cluster::snapshots_wanted).
-namespace strata::server {
+namespace strata::node {
 
 // The context of a change that adds a member.
 std::string EncodeNewMember(const snapshot::MemberRecord& member,
@@ -28,4 +28,4 @@ std::string EncodeNewMember(const snapshot::MemberRecord& member,
 // Whether the proposer of the change knew that all members ran strata.
 bool IsAmongOurs(const raft::ConfChange& change);
 
-}  // namespace strata::server
+}  // namespace strata::node

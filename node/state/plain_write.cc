@@ -12,7 +12,7 @@
 #include "node/state/entry_stamp.h"
 #include "node/state/quota.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using LoggedRequest = etcdserverpb::InternalRaftRequest;
@@ -194,4 +194,4 @@ void PlainWrite::Encode(const Header& header, std::string* out) const {
   CHECK(at == out->data() + out->size());
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

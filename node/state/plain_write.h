@@ -9,7 +9,7 @@
 #include "base/types.h"
 #include "engine/requests.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // A put, a delete, or a batch of them, that has no condition and returns no
 // key-value. It is logged and applied from the caller's bytes, without a
@@ -67,4 +67,4 @@ class PlainWrite {
   std::vector<std::string_view> batch_keys_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

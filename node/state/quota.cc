@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr uint64_t kLeaseCost = 64;
@@ -46,4 +46,4 @@ bool HasOnlyNestedPuts(const etcdserverpb::InternalRaftRequest& request) {
   return !HasPut(txn.success()) && !HasPut(txn.failure()) && TxnCost(txn) > 0;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -4,7 +4,7 @@
 
 #include "node/proto/raft_internal.pb.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // etcd's default quota, used when --quota-backend-bytes is 0.
 inline constexpr int64_t kDefaultQuotaBytes = int64_t{2} << 30;
@@ -20,4 +20,4 @@ uint64_t QuotaCost(const etcdserverpb::InternalRaftRequest& request);
 // transactions. etcd before 3.5.33, 3.6.14 and 3.7.1 gives it no cost.
 bool HasOnlyNestedPuts(const etcdserverpb::InternalRaftRequest& request);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 
 #include "base/status.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The status with which a removed member stops, or refuses to open. Nothing is
 // wrong, and nothing is left to do.
@@ -41,4 +41,4 @@ inline bool IsForeignHistory(const Status& status) {
   return status.reason() == Reason::kForeignHistory;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

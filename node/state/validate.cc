@@ -12,7 +12,7 @@
 #include "engine/store/ttl.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using Ops = google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>;
@@ -239,4 +239,4 @@ Status CheckTxn(const etcdserverpb::TxnRequest& request, int64_t max_ops) {
   return Status::Ok();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 // The checks that etcd makes before it proposes a request, in etcd's order and
 // with its errors. They depend only on the message. Later, the store checks
 // that a revision exists, and the node that the request is not too large.
-namespace strata::server {
+namespace strata::node {
 
 // An unknown sort order or target is refused at every level, as from etcd 3.5.x
 // on (3.4 ignores the one and crashes on the other).
@@ -32,4 +32,4 @@ Status CheckTxn(const etcdserverpb::TxnRequest& request, int64_t max_ops);
 // `max_ops`, which allows 127; deeper ones are "too many operations".
 inline constexpr int kMaxTxnDepth = 48;
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 template <typename Message>
@@ -175,4 +175,4 @@ TEST(ValidateTest, APutDoesNotKeepWhatIsDeletedBefore) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

@@ -2,7 +2,7 @@
 
 #include "node/state/command.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 TEST(WrittenKeysTest, PutsDeletesAndTheSuccessOfATransaction) {
@@ -21,4 +21,4 @@ TEST(WrittenKeysTest, PutsDeletesAndTheSuccessOfATransaction) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

@@ -6,7 +6,7 @@
 #include "base/status.h"
 #include "base/types.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // A member's view of its continuous backup. Times are nanoseconds since 1970,
 // or 0 if there has been no such event. Counters start with the node.
@@ -39,4 +39,4 @@ struct ArchiveStats {
   Status error = {};
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "node/common/message_text.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr size_t kMaxBytes = 1024;
@@ -110,4 +110,4 @@ std::string DescribeRequest(const etcdserverpb::InternalRaftRequest& request) {
   return text;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

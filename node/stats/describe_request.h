@@ -5,11 +5,11 @@
 #include "node/proto/raft_internal.pb.h"
 #include "node/proto/rpc.pb.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Describes a request in one short log line, much as etcd prints it. Values are
 // shown only by their length.
 std::string DescribeRequest(const etcdserverpb::InternalRaftRequest& request);
 std::string DescribeRange(const etcdserverpb::RangeRequest& request);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -11,7 +11,7 @@
 #include "raft/shell/counters.h"
 #include "node/stats/request_times.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // A member's statistics since it was opened. A value; durations in seconds.
 struct NodeStats {
@@ -80,4 +80,4 @@ struct NodeCounters : raft::ShellCounters {
   NamedCounts promotions_refused;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

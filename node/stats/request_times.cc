@@ -6,7 +6,7 @@
 
 #include "node/proto/raft_internal.pb.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -93,4 +93,4 @@ std::vector<RequestTimes::Value> RequestTimes::Read(
   return values;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

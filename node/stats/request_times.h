@@ -14,7 +14,7 @@ namespace etcdserverpb {
 class InternalRaftRequest;
 }
 
-namespace strata::server {
+namespace strata::node {
 
 // How long requests took, with etcd's names and bounds.
 class RequestTimes {
@@ -78,4 +78,4 @@ class RequestTimes {
                                          Histogram{kLongBounds}};
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -6,7 +6,7 @@
 
 #include "node/proto/raft_internal.pb.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using std::chrono::microseconds;
@@ -63,4 +63,4 @@ TEST(RequestTimesTest, Ranges) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

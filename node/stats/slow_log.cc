@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 #include "base/text.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr int kLinesPerSecond = 10;
@@ -88,4 +88,4 @@ void SlowLog::CallerWaited(Duration took, std::string_view call,
                                            {"lines-left-out", left_out}});
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -12,7 +12,7 @@
 #include "base/mutex.h"
 #include "base/status.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Logs slow requests in etcd's wording, rate-limited so that logging does not
 // make matters worse. Each line counts the lines suppressed before it.
@@ -76,4 +76,4 @@ class SlowLog {
   uint64_t left_out_ GUARDED_BY(mutex_) = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

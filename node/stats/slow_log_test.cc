@@ -8,7 +8,7 @@
 #include "base/testing/sim_loop.h"
 #include "node/stats/describe_request.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using std::chrono::milliseconds;
@@ -92,4 +92,4 @@ TEST(DescribeRequestTest, NeverTheValues) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

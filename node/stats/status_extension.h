@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "base/wire.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // `space` is the result of Node::CheckDiskSpace, which also fails when other
 // members' disks are full.
@@ -68,4 +68,4 @@ struct StatusExtension {
   }
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

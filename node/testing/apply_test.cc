@@ -9,7 +9,7 @@
 #include "node/testing/apply_trial.h"
 
 // Every entry is applied or rejected; none crashes a member.
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -121,4 +121,4 @@ TEST(ApplyTest, WhatALaterReleaseAsksIsNamed) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

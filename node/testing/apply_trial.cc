@@ -20,9 +20,9 @@ constexpr auto kFlushed = std::chrono::seconds(1);  // simulated
 
 // An entry may be rejected only for using a feature that this version lacks.
 bool CanBeApplied(const raft::Entry& entry) {
-  server::Command command;
-  Status status = server::DecodeCommand(entry, &command);
-  if (status.ok()) status = server::CheckCommand(command, entry.index);
+  node::Command command;
+  Status status = node::DecodeCommand(entry, &command);
+  if (status.ok()) status = node::CheckCommand(command, entry.index);
   CHECK(status.ok() || status.code() == Code::kUnimplemented) << status;
   return status.ok();
 }
@@ -30,7 +30,7 @@ bool CanBeApplied(const raft::Entry& entry) {
 // A sole member resets the version at its next start, with an entry that the
 // other trial member's log does not have.
 bool SetsVersion(const raft::Entry& entry) {
-  const auto command = server::DecodeCommand(entry);
+  const auto command = node::DecodeCommand(entry);
   CHECK_OK(command);
   const auto* request =
       std::get_if<etcdserverpb::InternalRaftRequest>(&*command);
@@ -83,7 +83,7 @@ class TrialMember::SilentTransport final : public raft::Transport {
 
 TrialMember::TrialMember(Level level, bool of_two)
     : transport_(of_two ? std::make_unique<SilentTransport>() : nullptr) {
-  server::NodeOptions& options = node_.options();
+  node::NodeOptions& options = node_.options();
   options.level = level;
   options.btree.initial_mmap_bytes = 0;
   options.min_lease_ttl_seconds = 1'000'000;  // no lease expires in a trial
@@ -129,7 +129,7 @@ void TrialMember::Start() {
 }
 
 void TrialMember::Ask(const raft::Entry& entry) {
-  StatusOr<server::Command> command = server::DecodeCommand(entry);
+  StatusOr<node::Command> command = node::DecodeCommand(entry);
   CHECK_OK(command);
   auto* const request =
       std::get_if<etcdserverpb::InternalRaftRequest>(&*command);
@@ -174,9 +174,9 @@ std::string TrialMember::State() {
                      std::to_string(store.compact_revision().value()) +
                      " hash " + std::to_string(hash->hash) + "\n" +
                      MembersText(node_->membership()) + KeysText(store);
-  const server::Downgrade downgrade = node_->downgrade();
+  const node::Downgrade downgrade = node_->downgrade();
   if (downgrade.enabled) text += "downgrade to " + downgrade.target + "\n";
-  for (const server::AlarmRecord& alarm : node_->alarms()) {
+  for (const node::AlarmRecord& alarm : node_->alarms()) {
     text += "alarm " + std::to_string(alarm.type) + " of " +
             HexId(alarm.member.value()) + "\n";
   }

@@ -46,7 +46,7 @@ class TrialMember {
 
   FakeEnv env_{{.file_bytes_max = 64 << 20}};
   const std::unique_ptr<SilentTransport> transport_;
-  server::SimNode node_{&env_};
+  node::SimNode node_{&env_};
   std::unique_ptr<engine::WatchStream> watch_;
   LogIndex last_;
 };

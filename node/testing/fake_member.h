@@ -19,7 +19,7 @@
 #include "node/cluster/members/leader_client.h"
 #include "node/cluster/members/member_context.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Commits each proposal immediately, and records it.
 class FakeConsensus final : public Consensus {
@@ -195,4 +195,4 @@ class FakeMember {
   std::unique_ptr<FakeConsensus> consensus;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -7,7 +7,7 @@
 #include "node/auth/password.h"
 #include "node/testing/requests.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr auto kPatience = std::chrono::seconds(10);  // simulated
@@ -99,4 +99,4 @@ std::optional<std::string> ReadValue(Node* node, std::string_view key,
   return std::string(kv->value);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

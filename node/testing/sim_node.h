@@ -10,7 +10,7 @@
 #include "node/proto/raft_internal.pb.h"
 #include "node/node.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Runs `world` until the response arrives. Returns Unavailable "no answer" if
 // that takes longer than `patience`.
@@ -63,4 +63,4 @@ class SimNode {
   std::unique_ptr<Node> node_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

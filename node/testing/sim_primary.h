@@ -14,7 +14,7 @@
 #include "node/testing/requests.h"
 #include "node/testing/sim_node.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // A real node, which records its entries and serves them to a standby. For
 // tests, in one thread.
@@ -92,4 +92,4 @@ class SimPrimary final : public EntrySource {
   LogIndex base_index_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

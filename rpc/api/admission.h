@@ -7,9 +7,9 @@
 #include "base/loop.h"
 #include "base/status.h"
 
-namespace strata::server {
+namespace strata::node {
 struct Credentials;  // node/auth/credentials.h
-}  // namespace strata::server
+}  // namespace strata::node
 
 namespace strata::rpc {
 
@@ -34,6 +34,6 @@ using Admission = std::function<Status(const CallMetadata&)>;
 // Learns of a call of the method `path` that was refused for its size, and so
 // has not reached that method. Any thread.
 using RefusalObserver = std::function<void(
-    std::string_view path, const server::Credentials&, const Status& why)>;
+    std::string_view path, const node::Credentials&, const Status& why)>;
 
 }  // namespace strata::rpc

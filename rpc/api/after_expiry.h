@@ -13,8 +13,8 @@ namespace strata::rpc {
 // keys that `*request` reads is overdue. `*request` is an argument of
 // Expirer::Await, and lives until the reply. `origin` may be null.
 template <typename Request, typename Answer>
-auto AfterExpiry(server::Node* node, const Request* request, bool serializable,
-                 server::CallOrigin* origin, Answer answer) {
+auto AfterExpiry(node::Node* node, const Request* request, bool serializable,
+                 node::CallOrigin* origin, Answer answer) {
   return [expirer = node->expirer(), request, serializable, origin,
           answer = std::move(answer)](const Reply& reply) {
     if (!expirer->IsBehind() || (serializable && !expirer->HoldsLocalReads())) {

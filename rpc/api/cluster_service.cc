@@ -16,14 +16,14 @@ void FillMember(const snapshot::MemberRecord& member,
 }
 
 // No key is involved: etcd leaves the revision out.
-void FillClusterHeader(server::Node* node, etcdserverpb::ResponseHeader* out) {
+void FillClusterHeader(node::Node* node, etcdserverpb::ResponseHeader* out) {
   ResponseHeader header = CurrentHeader(node);
   header.revision = Revision(0);
   FillHeader(header, out);
 }
 
 template <typename Response>
-std::string MembersAnswer(server::Node* node,
+std::string MembersAnswer(node::Node* node,
                           const snapshot::Membership& membership) {
   Response response;
   FillClusterHeader(node, response.mutable_header());
@@ -34,7 +34,7 @@ std::string MembersAnswer(server::Node* node,
 }
 
 template <typename Response>
-server::Node::MembersReply AnswerWith(server::Node* node, Reply reply) {
+node::Node::MembersReply AnswerWith(node::Node* node, Reply reply) {
   return [node, reply = std::move(reply)](
              const StatusOr<snapshot::Membership>& members) {
     if (!members.ok()) return reply(members.status());
@@ -91,10 +91,10 @@ void ClusterService::MemberUpdate(etcdserverpb::MemberUpdateRequest* request,
       AnswerWith<etcdserverpb::MemberUpdateResponse>(node_, std::move(reply)));
 }
 
-void ClusterService::MemberPromote(const server::Credentials& credentials,
+void ClusterService::MemberPromote(const node::Credentials& credentials,
                                    etcdserverpb::MemberPromoteRequest* request,
                                    Reply reply) {
-  server::Promotion promotion = {.id = MemberId(request->id())};
+  node::Promotion promotion = {.id = MemberId(request->id())};
   // While auth is off the credentials have not been checked.
   if (node_->auth()->store().enabled()) {
     promotion.token = credentials.token;
@@ -105,7 +105,7 @@ void ClusterService::MemberPromote(const server::Credentials& credentials,
                                 node_, std::move(reply)));
 }
 
-void ClusterService::MemberList(const server::Credentials& credentials,
+void ClusterService::MemberList(const node::Credentials& credentials,
                                 etcdserverpb::MemberListRequest* request,
                                 Reply reply) {
   if (!request->linearizable()) return AnswerMemberList(reply);

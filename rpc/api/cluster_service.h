@@ -11,22 +11,22 @@ namespace strata::rpc {
 // Lists and changes the members of the cluster. Thread-safe.
 class ClusterService {
  public:
-  explicit ClusterService(server::Node* node) : node_(node) {}
+  explicit ClusterService(node::Node* node) : node_(node) {}
 
   std::vector<UnaryMethod> Methods();
 
   void MemberAdd(etcdserverpb::MemberAddRequest* request, Reply reply);
   void MemberRemove(etcdserverpb::MemberRemoveRequest* request, Reply reply);
   void MemberUpdate(etcdserverpb::MemberUpdateRequest* request, Reply reply);
-  void MemberList(const server::Credentials& credentials,
+  void MemberList(const node::Credentials& credentials,
                   etcdserverpb::MemberListRequest* request, Reply reply);
-  void MemberPromote(const server::Credentials& credentials,
+  void MemberPromote(const node::Credentials& credentials,
                      etcdserverpb::MemberPromoteRequest* request, Reply reply);
 
  private:
   void AnswerMemberList(const Reply& reply) const;
 
-  server::Node* const node_;
+  node::Node* const node_;
 };
 
 }  // namespace strata::rpc

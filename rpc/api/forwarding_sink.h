@@ -13,7 +13,7 @@ class ForwardingSink : public StreamSink {
   explicit ForwardingSink(std::shared_ptr<StreamSink> sink)
       : sink_(std::move(sink)) {}
 
-  server::Credentials credentials() const override {
+  node::Credentials credentials() const override {
     return sink_->credentials();
   }
   CallMetadata metadata() const override { return sink_->metadata(); }

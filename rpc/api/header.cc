@@ -2,7 +2,7 @@
 
 namespace strata::rpc {
 
-ResponseHeader CurrentHeader(server::Node* node) {
+ResponseHeader CurrentHeader(node::Node* node) {
   return {.cluster_id = node->cluster_id(),
           .member_id = node->member_id(),
           .revision = node->store()->revision(),

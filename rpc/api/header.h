@@ -7,7 +7,7 @@
 namespace strata::rpc {
 
 // Returns a response header with the store's current revision.
-ResponseHeader CurrentHeader(server::Node* node);
+ResponseHeader CurrentHeader(node::Node* node);
 void FillHeader(const ResponseHeader& header,
                 etcdserverpb::ResponseHeader* out);
 

@@ -38,14 +38,14 @@ class HealthWatch : public StreamHandler {
 
 }  // namespace
 
-bool HasJoined(const server::Node& node) {
+bool HasJoined(const node::Node& node) {
   const snapshot::Membership membership = node.membership();
   const auto self = membership.members.find(node.member_id());
   return self != membership.members.end() &&
          !(self->second.name.empty() && self->second.client_urls.empty());
 }
 
-bool AwaitsVote(const server::Node& node) {
+bool AwaitsVote(const node::Node& node) {
   const snapshot::Membership membership = node.membership();
   const auto self = membership.members.find(node.member_id());
   return self != membership.members.end() && self->second.is_learner &&

@@ -12,7 +12,7 @@ namespace strata::rpc {
 namespace {
 
 // Calls `reply` unless it returns an error.
-Status ServeKeep(server::Node* node, std::string_view method,
+Status ServeKeep(node::Node* node, std::string_view method,
                  std::string_view bytes, const Reply& reply) {
   const auto done = [reply](const Status& status) {
     status.ok() ? reply(std::string()) : reply(status);
@@ -41,11 +41,11 @@ Status ServeKeep(server::Node* node, std::string_view method,
 
 }  // namespace
 
-void AddKeepMethods(server::Node* node, std::vector<UnaryMethod>* methods) {
+void AddKeepMethods(node::Node* node, std::vector<UnaryMethod>* methods) {
   for (const char* method : {kSetKeepRuleMethod, kRemoveKeepRuleMethod,
                              kListKeepRulesMethod, kPurgeMethod}) {
     const auto call = [node, method](
-                          const server::Credentials&, std::string_view bytes,
+                          const node::Credentials&, std::string_view bytes,
                           google::protobuf::Arena*, const Reply& reply) {
       const Status status = ServeKeep(node, method, bytes, reply);
       if (!status.ok()) reply(status);

@@ -8,6 +8,6 @@
 namespace strata::rpc {
 
 // Adds the service strata.Keep, without a check of the caller.
-void AddKeepMethods(server::Node* node, std::vector<UnaryMethod>* methods);
+void AddKeepMethods(node::Node* node, std::vector<UnaryMethod>* methods);
 
 }  // namespace strata::rpc

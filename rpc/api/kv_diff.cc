@@ -15,14 +15,14 @@ namespace {
 
 // The rows, their message and the keys are each charged. Together they stay far
 // below a small budget, which would otherwise refuse every full page.
-size_t DiffPageBytes(const server::CallBudget* budget) {
+size_t DiffPageBytes(const node::CallBudget* budget) {
   constexpr uint64_t kPageBytes = 1 << 20;
   if (budget == nullptr || budget->account() == nullptr) return kPageBytes;
   return std::min(kPageBytes, budget->account()->budget().limit() / 32);
 }
 
 StatusOr<engine::DiffRequest> ToDiffRequest(std::string_view bytes,
-                                            const server::CallBudget* budget) {
+                                            const node::CallBudget* budget) {
   ASSIGN_OR_RETURN(const DiffCall call, DiffCall::Decode(bytes));
   if (call.key.empty()) return errors::EmptyKey();
   return engine::DiffRequest{.range = {call.key, call.range_end},
@@ -32,7 +32,7 @@ StatusOr<engine::DiffRequest> ToDiffRequest(std::string_view bytes,
                              .max_bytes = DiffPageBytes(budget)};
 }
 
-std::string EncodeDiffPage(const server::DiffPage& page) {
+std::string EncodeDiffPage(const node::DiffPage& page) {
   DiffReply reply = {.to = page.to, .resume = page.resume};
   reply.rows.reserve(page.rows.size());
   for (const engine::DiffRow& row : page.rows) {
@@ -43,21 +43,21 @@ std::string EncodeDiffPage(const server::DiffPage& page) {
 
 }  // namespace
 
-void AnswerDiff(server::Node* node, server::ReadPool* pool,
-                const server::Credentials& credentials,
+void AnswerDiff(node::Node* node, node::ReadPool* pool,
+                const node::Credentials& credentials,
                 std::string_view request, const Reply& reply) {
   const auto diff = ToDiffRequest(request, credentials.budget);
   if (!diff.ok()) return reply(diff.status());
-  StatusOr<server::Access> access = node->auth()->AccessOf(credentials);
+  StatusOr<node::Access> access = node->auth()->AccessOf(credentials);
   if (!access.ok()) return reply(access.status());
   Status allowed = access->CheckRead(diff->range);
   if (!allowed.ok()) return reply(std::move(allowed));
-  server::CallBudget* const budget = credentials.budget;
+  node::CallBudget* const budget = credentials.budget;
   const auto begin = [node, wanted = *diff] {
-    return server::DiffReads::New(*node->store(), wanted);
+    return node::DiffReads::New(*node->store(), wanted);
   };
   const auto finish = [node, checked = std::move(*access),
-                       reply](const StatusOr<server::DiffPage>& page) {
+                       reply](const StatusOr<node::DiffPage>& page) {
     if (!page.ok()) return reply(page.status());
     Status unchanged = node->auth()->CheckUnchanged(checked);
     if (!unchanged.ok()) return reply(std::move(unchanged));
@@ -66,12 +66,12 @@ void AnswerDiff(server::Node* node, server::ReadPool* pool,
   const Revision older =
       diff->to > Revision() ? std::min(diff->from, diff->to) : diff->from;
   if (older >= node->store()->compact_revision())
-    return server::ReadDiffOrRefuse(pool, budget, begin, finish);
+    return node::ReadDiffOrRefuse(pool, budget, begin, finish);
   // Even a short diff of kept history decompresses, which must not delay this
   // thread's calls.
   pool->Add(budget == nullptr ? nullptr : budget->account(), [=] {
-    server::ReadDiffOrRefuse(pool, budget, begin, finish);
-    return server::ReadPool::Next::kDone;
+    node::ReadDiffOrRefuse(pool, budget, begin, finish);
+    return node::ReadPool::Next::kDone;
   });
 }
 

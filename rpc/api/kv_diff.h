@@ -10,8 +10,8 @@ namespace strata::rpc {
 
 // Serves an encoded DiffCall from the node's store, within the caller's
 // permissions and budget. `request` must be valid until `reply` is called.
-void AnswerDiff(server::Node* node, server::ReadPool* pool,
-                const server::Credentials& credentials,
+void AnswerDiff(node::Node* node, node::ReadPool* pool,
+                const node::Credentials& credentials,
                 std::string_view request, const Reply& reply);
 
 }  // namespace strata::rpc

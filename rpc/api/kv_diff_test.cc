@@ -29,7 +29,7 @@ class KvDiffTest : public testing::Test {
     }
   }
   StatusOr<std::string> Call(const std::string& request,
-                             server::CallBudget* budget = nullptr) {
+                             node::CallBudget* budget = nullptr) {
     google::protobuf::Arena arena;
     const auto answered =
         std::make_shared<std::promise<StatusOr<std::string>>>();
@@ -43,10 +43,10 @@ class KvDiffTest : public testing::Test {
     return answered->get_future().get();
   }
 
-  const std::shared_ptr<server::Budget> budget_ =
-      std::make_shared<server::Budget>(256 << 10);
-  const std::shared_ptr<server::ConnectionBudget> account_ =
-      std::make_shared<server::ConnectionBudget>(budget_);
+  const std::shared_ptr<node::Budget> budget_ =
+      std::make_shared<node::Budget>(256 << 10);
+  const std::shared_ptr<node::ConnectionBudget> account_ =
+      std::make_shared<node::ConnectionBudget>(budget_);
   TestMember member_{Level::V3_5()};
 };
 
@@ -54,7 +54,7 @@ TEST_F(KvDiffTest, PagesFitASmallBudget) {
   PutKeys(50, 10'000);
   size_t rows = 0;
   for (std::string key = "k"; !key.empty();) {
-    server::CallBudget call(account_);
+    node::CallBudget call(account_);
     const StatusOr<std::string> page =
         Call(DiffCall{.key = key, .range_end = "l"}.Encode(), &call);
     ASSERT_EQ(page.status(), Status::Ok());
@@ -69,14 +69,14 @@ TEST_F(KvDiffTest, PagesFitASmallBudget) {
 
 TEST_F(KvDiffTest, AKeyThatExceedsTheBudgetIsRefused) {
   PutKeys(1, 500'000);
-  server::CallBudget call(account_);
+  node::CallBudget call(account_);
   EXPECT_EQ(Call(DiffCall{.key = "k1000"}.Encode(), &call).status().code(),
             Code::kResourceExhausted);
 }
 
 TEST_F(KvDiffTest, ALongPageRunsOnThePoolAndCanBeCanceled) {
   PutKeys(100, 1);
-  server::CallBudget call(nullptr);
+  node::CallBudget call(nullptr);
   call.Cancel();
   const auto code = [&](std::string_view end) {
     const DiffCall request = {.key = "k", .range_end = end};

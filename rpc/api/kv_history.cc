@@ -41,7 +41,7 @@ constexpr int64_t kKeyHistoryPageChanges = 1024;
 // For the numbers and names of an event, and the position after it.
 constexpr uint64_t kEventOverheadBytes = 1024;
 
-uint64_t HistoryBytesMax(const server::CallBudget* budget) {
+uint64_t HistoryBytesMax(const node::CallBudget* budget) {
   if (budget == nullptr || budget->account() == nullptr) {
     return kHistoryRevisionBytes;
   }
@@ -50,7 +50,7 @@ uint64_t HistoryBytesMax(const server::CallBudget* budget) {
 }
 
 // Reserves memory for a response and for what is held while it is built.
-Status ChargeHistory(server::CallBudget* budget, uint64_t response_bytes,
+Status ChargeHistory(node::CallBudget* budget, uint64_t response_bytes,
                      uint64_t held_bytes = 0) {
   if (budget == nullptr) return Status::Ok();
   const uint64_t cost = budget->CostOf(response_bytes, /*keys=*/0) + held_bytes;
@@ -61,8 +61,8 @@ Status ChargeHistory(server::CallBudget* budget, uint64_t response_bytes,
 // Builds one response. Used by one thread at a time.
 class HistoryRead {
  public:
-  HistoryRead(server::Node* node, std::string_view method, HistoryCall call,
-              server::CallBudget* budget)
+  HistoryRead(node::Node* node, std::string_view method, HistoryCall call,
+              node::CallBudget* budget)
       : node_(node),
         store_(node->store()),
         method_(method),
@@ -201,11 +201,11 @@ class HistoryRead {
     ++events_;
   }
 
-  const server::Node* const node_;
+  const node::Node* const node_;
   const engine::Store* const store_;
   const std::string_view method_;
   const HistoryCall call_;
-  server::CallBudget* const budget_;
+  node::CallBudget* const budget_;
   const uint64_t max_bytes_;
 
   engine::ChangePosition start_;
@@ -221,8 +221,8 @@ class HistoryRead {
 // Like HistoryRead.
 class KeptRangeRead {
  public:
-  KeptRangeRead(server::Node* node, const RangeRequest& request,
-                server::CallBudget* budget)
+  KeptRangeRead(node::Node* node, const RangeRequest& request,
+                node::CallBudget* budget)
       : node_(node), range_(request, [budget](uint64_t bytes, uint64_t keys) {
           return ChargeHistory(budget, bytes,
                                bytes + keys * sizeof(std::string));
@@ -237,7 +237,7 @@ class KeptRangeRead {
   std::string* response() { return &response_; }
 
  private:
-  server::Node* const node_;
+  node::Node* const node_;
   engine::PastRange range_;
   std::string response_;
 };
@@ -245,7 +245,7 @@ class KeptRangeRead {
 // Likewise.
 class DeadlinesRead {
  public:
-  DeadlinesRead(server::Node* node, std::vector<std::string_view> keys,
+  DeadlinesRead(node::Node* node, std::vector<std::string_view> keys,
                 Revision revision)
       : node_(node), keys_(std::move(keys)), revision_(revision) {}
 
@@ -268,7 +268,7 @@ class DeadlinesRead {
   std::string* response() { return &response_; }
 
  private:
-  server::Node* const node_;
+  node::Node* const node_;
   const std::vector<std::string_view> keys_;
   const Revision revision_;
   std::vector<std::optional<Timestamp>> deadlines_;
@@ -276,7 +276,7 @@ class DeadlinesRead {
 };
 
 RangeRequest WithOwnFields(const etcdserverpb::RangeRequest& request) {
-  RangeRequest range = server::FromProto(request);
+  RangeRequest range = node::FromProto(request);
   const auto& fields =
       etcdserverpb::RangeRequest::GetReflection()->GetUnknownFields(request);
   for (int i = 0; i < fields.field_count(); ++i) {
@@ -289,11 +289,11 @@ RangeRequest WithOwnFields(const etcdserverpb::RangeRequest& request) {
   return range;
 }
 
-StatusOr<server::Access> AccessToHistory(server::Node* node,
-                                         const server::Credentials& credentials,
+StatusOr<node::Access> AccessToHistory(node::Node* node,
+                                         const node::Credentials& credentials,
                                          std::string_view method,
                                          const HistoryCall& call) {
-  ASSIGN_OR_RETURN(server::Access access, node->auth()->AccessOf(credentials));
+  ASSIGN_OR_RETURN(node::Access access, node->auth()->AccessOf(credentials));
   const MethodInfo& info = DescribeMethod(method);
   if (info.Has(kIgnoresRange)) return access;
   if (call.key.empty()) return errors::EmptyKey();
@@ -303,7 +303,7 @@ StatusOr<server::Access> AccessToHistory(server::Node* node,
 }
 
 template <typename Read>
-StatusOr<bool> ChargedHistoryStep(Read* read, server::CallBudget* budget) {
+StatusOr<bool> ChargedHistoryStep(Read* read, node::CallBudget* budget) {
   if (budget == nullptr) return read->Step();
   if (budget->cancelled()) return Status(Code::kCanceled, "context canceled");
   ASSIGN_OR_RETURN(const bool complete, read->Step());
@@ -313,10 +313,10 @@ StatusOr<bool> ChargedHistoryStep(Read* read, server::CallBudget* budget) {
 
 // `read` is shared only because a std::function must be copyable.
 template <typename Read>
-void RunInSlices(server::Node* node, server::ReadPool* pool,
-                 server::CallBudget* budget, const std::shared_ptr<Read>& read,
-                 const server::Access& checked, const Reply& reply) {
-  using Next = server::ReadPool::Next;
+void RunInSlices(node::Node* node, node::ReadPool* pool,
+                 node::CallBudget* budget, const std::shared_ptr<Read>& read,
+                 const node::Access& checked, const Reply& reply) {
+  using Next = node::ReadPool::Next;
   pool->Add(budget == nullptr ? nullptr : budget->account(),
             [node, budget, read, checked, reply, begun = false]() mutable {
               if (budget != nullptr && !budget->cancelled() && !begun &&
@@ -337,8 +337,8 @@ void RunInSlices(server::Node* node, server::ReadPool* pool,
 
 }  // namespace
 
-void AnswerHistory(server::Node* node, server::ReadPool* pool,
-                   const server::Credentials& credentials,
+void AnswerHistory(node::Node* node, node::ReadPool* pool,
+                   const node::Credentials& credentials,
                    std::string_view method, const HistoryCall& call,
                    const Reply& reply) {
   const auto access = AccessToHistory(node, credentials, method, call);
@@ -349,8 +349,8 @@ void AnswerHistory(server::Node* node, server::ReadPool* pool,
       *access, reply);
 }
 
-void AnswerKeptRange(server::Node* node, server::ReadPool* pool,
-                     const server::Credentials& credentials,
+void AnswerKeptRange(node::Node* node, node::ReadPool* pool,
+                     const node::Credentials& credentials,
                      const etcdserverpb::RangeRequest& request,
                      const Reply& reply) {
   const auto access =
@@ -363,8 +363,8 @@ void AnswerKeptRange(server::Node* node, server::ReadPool* pool,
               *access, reply);
 }
 
-void AnswerDeadlines(server::Node* node, server::ReadPool* pool,
-                     const server::Credentials& credentials,
+void AnswerDeadlines(node::Node* node, node::ReadPool* pool,
+                     const node::Credentials& credentials,
                      std::vector<std::string_view> keys, Revision revision,
                      const Reply& reply) {
   const auto access = node->auth()->AccessOf(credentials);

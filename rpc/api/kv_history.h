@@ -13,19 +13,19 @@ namespace strata::rpc {
 // Serves `method` of rpc/api/history_call.h from the node's store, in slices on
 // `pool`, within the caller's permissions and budget. `method` and the bytes of
 // `call` are borrowed until the reply.
-void AnswerHistory(server::Node* node, server::ReadPool* pool,
-                   const server::Credentials& credentials,
+void AnswerHistory(node::Node* node, node::ReadPool* pool,
+                   const node::Credentials& credentials,
                    std::string_view method, const HistoryCall& call,
                    const Reply& reply);
 // The same for kKeptRangeMethod. REQUIRES: `request` is valid, and has a
 // revision
-void AnswerKeptRange(server::Node* node, server::ReadPool* pool,
-                     const server::Credentials& credentials,
+void AnswerKeptRange(node::Node* node, node::ReadPool* pool,
+                     const node::Credentials& credentials,
                      const etcdserverpb::RangeRequest& request,
                      const Reply& reply);
 // The same for kGetWithDeadlineMethod with a list of keys.
-void AnswerDeadlines(server::Node* node, server::ReadPool* pool,
-                     const server::Credentials& credentials,
+void AnswerDeadlines(node::Node* node, node::ReadPool* pool,
+                     const node::Credentials& credentials,
                      std::vector<std::string_view> keys, Revision revision,
                      const Reply& reply);
 

@@ -110,13 +110,13 @@ uint64_t ComparedKeys(const engine::Store& store,
 
 // Only before proposing: members with different limits must apply an entry
 // alike.
-Status CheckComparedKeys(server::Node* node,
-                         const server::Credentials& credentials,
+Status CheckComparedKeys(node::Node* node,
+                         const node::Credentials& credentials,
                          const etcdserverpb::TxnRequest& txn, uint64_t max) {
   const bool fits = max == 0 || ComparedKeys(*node->store(), txn) <= max;
-  if (fits && !server::HasCountGuard(txn)) return Status::Ok();
+  if (fits && !node::HasCountGuard(txn)) return Status::Ok();
   // The refusal, here or of a guard, tells how many keys a range has.
-  ASSIGN_OR_RETURN(const server::Access access,
+  ASSIGN_OR_RETURN(const node::Access access,
                    node->auth()->AccessOf(credentials));
   RETURN_IF_ERROR(access.Check(txn, node->store()->leases()));
   if (fits) return Status::Ok();
@@ -126,10 +126,10 @@ Status CheckComparedKeys(server::Node* node,
       std::to_string(max) + "; compare smaller ranges)");
 }
 
-StatusOr<server::Access> AccessToRead(
-    server::Node* node, const server::Credentials& credentials,
+StatusOr<node::Access> AccessToRead(
+    node::Node* node, const node::Credentials& credentials,
     const etcdserverpb::RangeRequest& request) {
-  ASSIGN_OR_RETURN(server::Access access, node->auth()->AccessOf(credentials));
+  ASSIGN_OR_RETURN(node::Access access, node->auth()->AccessOf(credentials));
   RETURN_IF_ERROR(
       access.CheckRead({.key = request.key(), .end = request.range_end()}));
   return access;
@@ -137,21 +137,21 @@ StatusOr<server::Access> AccessToRead(
 
 // A range whose caller has been checked, and when it began.
 struct BegunRange {
-  server::Access access = {};
+  node::Access access = {};
   Time began = {};
   std::string_view caller = {};  // valid until the reply
   std::optional<Timestamp> hide_until = {};
 };
 
 // `result` is null if the range has failed with `status`.
-void FinishRange(server::Node* node, const etcdserverpb::RangeRequest& request,
+void FinishRange(node::Node* node, const etcdserverpb::RangeRequest& request,
                  const BegunRange& range, const Status& status,
                  const RangeResult* result, const Reply& reply) {
   const Duration took = node->slow_log()->Now() - range.began;
   node->request_times()->AddRange(status.ok(), took);
   if (node->slow_log()->IsSlow(took)) {
     node->slow_log()->ApplyTook(took, "read-only range ", status, [&] {
-      return server::DescribeRange(request) +
+      return node::DescribeRange(request) +
              "caller:" + QuotedShort(range.caller);
     });
   }
@@ -167,37 +167,37 @@ void FinishRange(server::Node* node, const etcdserverpb::RangeRequest& request,
 }
 
 // Whether the response to a get of one key is paid for without waiting.
-bool ReserveForGet(const RangeResult& result, server::CallBudget* budget) {
+bool ReserveForGet(const RangeResult& result, node::CallBudget* budget) {
   if (budget == nullptr || result.kvs.empty()) return true;
   const uint64_t cost = budget->CostOf(result.kvs.front().size(), /*keys=*/1);
-  return cost <= server::CallBudget::kFreeBytes ||
+  return cost <= node::CallBudget::kFreeBytes ||
          (budget->WithinShare() && budget->Reserve(cost).ok());
 }
 
-void AnswerRange(server::Node* node, server::ReadPool* pool,
-                 const server::Credentials& credentials,
+void AnswerRange(node::Node* node, node::ReadPool* pool,
+                 const node::Credentials& credentials,
                  const etcdserverpb::RangeRequest* request,
                  const Reply& reply) {
-  StatusOr<server::Access> access = AccessToRead(node, credentials, *request);
+  StatusOr<node::Access> access = AccessToRead(node, credentials, *request);
   if (!access.ok()) return reply(access.status());
   BegunRange begun = {std::move(*access), node->slow_log()->Now(),
                       credentials.caller};
   if (request->revision() <= 0) begun.hide_until = node->expirer()->HideUntil();
   if (request->range_end().empty() && !begun.hide_until.has_value()) {
-    const auto result = node->store()->Range(server::FromProto(*request));
+    const auto result = node->store()->Range(node::FromProto(*request));
     if (!result.ok() || ReserveForGet(*result, credentials.budget)) {
       return FinishRange(node, *request, begun, result.status(),
                          result.ok() ? &*result : nullptr, reply);
     }
   }
   const auto range = std::make_shared<BegunRange>(std::move(begun));
-  server::ReadOrRefuse(
+  node::ReadOrRefuse(
       pool, credentials.budget,
-      [node, request, range]() -> StatusOr<std::unique_ptr<server::TxnReads>> {
+      [node, request, range]() -> StatusOr<std::unique_ptr<node::TxnReads>> {
         range->began = node->slow_log()->Now();
-        return std::make_unique<server::TxnReads>(
-            *node->store(), server::AsTxn(server::FromProto(*request)),
-            server::TxnReads::Purpose::kRange, range->hide_until);
+        return std::make_unique<node::TxnReads>(
+            *node->store(), node::AsTxn(node::FromProto(*request)),
+            node::TxnReads::Purpose::kRange, range->hide_until);
       },
       [node, request, range, reply](const StatusOr<TxnResult>& txn) {
         FinishRange(
@@ -223,9 +223,9 @@ std::vector<std::string_view> DeadlineKeysOf(
 }
 
 StatusOr<std::string> ReadWithDeadline(
-    server::Node* node, const server::Credentials& credentials,
+    node::Node* node, const node::Credentials& credentials,
     const etcdserverpb::RangeRequest& request) {
-  ASSIGN_OR_RETURN(const server::Access access,
+  ASSIGN_OR_RETURN(const node::Access access,
                    AccessToRead(node, credentials, request));
   ASSIGN_OR_RETURN(engine::RangeWithDeadline found,
                    engine::ReadKeyWithDeadline(*node->store(), request.key(),
@@ -250,17 +250,17 @@ StatusOr<std::string> ReadWithDeadline(
 }
 
 // Like a plain get, a large value waits for its connection's other responses.
-void AnswerWithDeadline(server::Node* node, server::ReadPool* pool,
-                        const server::Credentials& credentials,
+void AnswerWithDeadline(node::Node* node, node::ReadPool* pool,
+                        const node::Credentials& credentials,
                         const etcdserverpb::RangeRequest* request,
                         const Reply& reply) {
-  using Next = server::ReadPool::Next;
+  using Next = node::ReadPool::Next;
   const Revision revision(request->revision());
   if (auto keys = DeadlineKeysOf(*request); !keys.empty()) {
     return AnswerDeadlines(node, pool, credentials, std::move(keys), revision,
                            reply);
   }
-  const server::CallBudget* const budget = credentials.budget;
+  const node::CallBudget* const budget = credentials.budget;
   // Kept history is decompressed, which must not delay this thread's calls.
   if (budget == nullptr || revision <= Revision() ||
       revision >= node->store()->compact_revision()) {
@@ -276,20 +276,20 @@ void AnswerWithDeadline(server::Node* node, server::ReadPool* pool,
   });
 }
 
-void AnswerReadTxn(server::Node* node, server::ReadPool* pool,
-                   const server::Credentials& credentials,
+void AnswerReadTxn(node::Node* node, node::ReadPool* pool,
+                   const node::Credentials& credentials,
                    const etcdserverpb::TxnRequest* request,
                    const Reply& reply) {
-  StatusOr<server::Access> access = node->auth()->AccessOf(credentials);
+  StatusOr<node::Access> access = node->auth()->AccessOf(credentials);
   if (!access.ok()) return reply(access.status());
   Status allowed = access->Check(*request, node->store()->leases());
   if (!allowed.ok()) return reply(std::move(allowed));
-  server::ReadOrRefuse(
+  node::ReadOrRefuse(
       pool, credentials.budget,
-      [node, request]() -> StatusOr<std::unique_ptr<server::TxnReads>> {
-        return std::make_unique<server::TxnReads>(
-            *node->store(), server::FromProto(*request),
-            server::TxnReads::Purpose::kReadOnly, node->expirer()->HideUntil());
+      [node, request]() -> StatusOr<std::unique_ptr<node::TxnReads>> {
+        return std::make_unique<node::TxnReads>(
+            *node->store(), node::FromProto(*request),
+            node::TxnReads::Purpose::kReadOnly, node->expirer()->HideUntil());
       },
       [node, checked = std::move(*access),
        reply](const StatusOr<TxnResult>& result) {
@@ -304,7 +304,7 @@ void AnswerReadTxn(server::Node* node, server::ReadPool* pool,
 
 template <typename Keys, typename Answer>
 void KvService::Read(const Keys* keys, bool serializable,
-                     server::CallOrigin* origin, Answer read, Reply reply) {
+                     node::CallOrigin* origin, Answer read, Reply reply) {
   auto answer = AfterExpiry(node_, keys, serializable, origin, std::move(read));
   if (serializable) {
     Status usable = CheckLocalCopy(*node_);
@@ -321,9 +321,9 @@ void KvService::Read(const Keys* keys, bool serializable,
   });
 }
 
-void KvService::Range(const server::Credentials& credentials,
+void KvService::Range(const node::Credentials& credentials,
                       etcdserverpb::RangeRequest* request, Reply reply) {
-  if (Status status = server::CheckRange(*request); !status.ok()) {
+  if (Status status = node::CheckRange(*request); !status.ok()) {
     return reply(std::move(status));
   }
   // An abandoned HTTP request may outlive this service.
@@ -336,7 +336,7 @@ void KvService::Range(const server::Credentials& credentials,
 }
 
 UnaryMethod KvService::Diff() {
-  auto call = [this](const server::Credentials& credentials,
+  auto call = [this](const node::Credentials& credentials,
                      std::string_view bytes, google::protobuf::Arena* arena,
                      Reply reply) {
     const StatusOr<DiffCall> diff = DiffCall::Decode(bytes);
@@ -347,7 +347,7 @@ UnaryMethod KvService::Diff() {
                    request](const Reply& send) {
       AnswerDiff(node, pool.get(), credentials, *request, send);
     };
-    static const std::vector<KeyRange> all = {server::Expirer::kAllKeys};
+    static const std::vector<KeyRange> all = {node::Expirer::kAllKeys};
     static const std::vector<KeyRange> none;  // the past does not expire
     Read(diff->to > Revision() ? &none : &all, diff->serializable,
          credentials.origin, std::move(answer), std::move(reply));
@@ -356,7 +356,7 @@ UnaryMethod KvService::Diff() {
 }
 
 UnaryMethod KvService::History(const char* method) {
-  auto call = [this, method](const server::Credentials& credentials,
+  auto call = [this, method](const node::Credentials& credentials,
                              std::string_view bytes,
                              google::protobuf::Arena* arena, Reply reply) {
     const StatusOr<HistoryCall> request = HistoryCall::Decode(
@@ -377,9 +377,9 @@ UnaryMethod KvService::History(const char* method) {
   return {.path = method, .call = std::move(call)};
 }
 
-void KvService::KeptRange(const server::Credentials& credentials,
+void KvService::KeptRange(const node::Credentials& credentials,
                           etcdserverpb::RangeRequest* request, Reply reply) {
-  if (request->revision() <= 0 || !server::CheckRange(*request).ok())
+  if (request->revision() <= 0 || !node::CheckRange(*request).ok())
     return Range(credentials, request, std::move(reply));
   auto answer = [node = node_, pool = pool_, credentials,
                  request](const Reply& send) {
@@ -389,7 +389,7 @@ void KvService::KeptRange(const server::Credentials& credentials,
        std::move(reply));
 }
 
-void KvService::GetWithDeadline(const server::Credentials& credentials,
+void KvService::GetWithDeadline(const node::Credentials& credentials,
                                 etcdserverpb::RangeRequest* request,
                                 Reply reply) {
   if (request->key().empty()) return reply(errors::EmptyKey());
@@ -402,9 +402,9 @@ void KvService::GetWithDeadline(const server::Credentials& credentials,
        std::move(reply));
 }
 
-void KvService::Put(const server::Credentials& credentials,
+void KvService::Put(const node::Credentials& credentials,
                     etcdserverpb::PutRequest* request, Reply reply) {
-  if (Status status = server::CheckPut(*request); !status.ok()) {
+  if (Status status = node::CheckPut(*request); !status.ok()) {
     return reply(std::move(status));
   }
   InternalRaftRequest* raft = NewRaftRequest(request);
@@ -416,10 +416,10 @@ void KvService::Put(const server::Credentials& credentials,
                      std::move(reply));
 }
 
-void KvService::DeleteRange(const server::Credentials& credentials,
+void KvService::DeleteRange(const node::Credentials& credentials,
                             etcdserverpb::DeleteRangeRequest* request,
                             Reply reply) {
-  if (Status status = server::CheckDeleteRange(*request); !status.ok()) {
+  if (Status status = node::CheckDeleteRange(*request); !status.ok()) {
     return reply(std::move(status));
   }
   InternalRaftRequest* raft = NewRaftRequest(request);
@@ -431,13 +431,13 @@ void KvService::DeleteRange(const server::Credentials& credentials,
                              EncodeDeleteRangeResponse, std::move(reply));
 }
 
-void KvService::Txn(const server::Credentials& credentials,
+void KvService::Txn(const node::Credentials& credentials,
                     etcdserverpb::TxnRequest* request, Reply reply) {
-  if (Status status = server::CheckTxn(*request, options_.max_txn_ops);
+  if (Status status = node::CheckTxn(*request, options_.max_txn_ops);
       !status.ok()) {
     return reply(std::move(status));
   }
-  if (server::IsProbe(*request)) {
+  if (node::IsProbe(*request)) {
     const Status allowed = CheckComparedKeys(node_, credentials, *request,
                                              options_.max_txn_compare_keys);
     if (!allowed.ok()) return reply(allowed);
@@ -484,7 +484,7 @@ void KvService::Compact(etcdserverpb::CompactionRequest* request, Reply reply) {
   const Revision revision(request->revision());
   node_->Propose(raft, [node = node_, physical, revision,
                         reply = std::move(reply)](
-                           const StatusOr<server::ApplyResult>& result) {
+                           const StatusOr<node::ApplyResult>& result) {
     if (!result.ok()) return reply(result.status());
     const auto answer = [node, reply](const Status& status) {
       if (!status.ok()) return reply(status);

@@ -27,24 +27,24 @@ struct KvOptions {
 // Credentials::budget before it is built, and before its write is proposed.
 class KvService {
  public:
-  KvService(server::Node* node, std::shared_ptr<server::ReadPool> pool,
+  KvService(node::Node* node, std::shared_ptr<node::ReadPool> pool,
             KvOptions options)
       : node_(node), pool_(std::move(pool)), options_(options) {}
 
-  void Range(const server::Credentials& credentials,
+  void Range(const node::Credentials& credentials,
              etcdserverpb::RangeRequest* request, Reply reply);
-  void Put(const server::Credentials& credentials,
+  void Put(const node::Credentials& credentials,
            etcdserverpb::PutRequest* request, Reply reply);
-  void DeleteRange(const server::Credentials& credentials,
+  void DeleteRange(const node::Credentials& credentials,
                    etcdserverpb::DeleteRangeRequest* request, Reply reply);
-  void Txn(const server::Credentials& credentials,
+  void Txn(const node::Credentials& credentials,
            etcdserverpb::TxnRequest* request, Reply reply);
   void Compact(etcdserverpb::CompactionRequest* request, Reply reply);
   // See rpc/api/deadline_call.h.
-  void GetWithDeadline(const server::Credentials& credentials,
+  void GetWithDeadline(const node::Credentials& credentials,
                        etcdserverpb::RangeRequest* request, Reply reply);
   // See rpc/api/keep_call.h.
-  void KeptRange(const server::Credentials& credentials,
+  void KeptRange(const node::Credentials& credentials,
                  etcdserverpb::RangeRequest* request, Reply reply);
   // The method of rpc/api/diff_call.h.
   UnaryMethod Diff();
@@ -55,11 +55,11 @@ class KvService {
   // Calls `read(reply)` once the store may be read, and none of `*keys` is
   // overdue; see AfterExpiry.
   template <typename Keys, typename Answer>
-  void Read(const Keys* keys, bool serializable, server::CallOrigin* origin,
+  void Read(const Keys* keys, bool serializable, node::CallOrigin* origin,
             Answer read, Reply reply);
 
-  server::Node* const node_;
-  const std::shared_ptr<server::ReadPool> pool_;
+  node::Node* const node_;
+  const std::shared_ptr<node::ReadPool> pool_;
   const KvOptions options_;
 };
 

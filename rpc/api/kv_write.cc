@@ -15,8 +15,8 @@ namespace {
 // One write, from admission to its reply. Its steps run one after the other.
 class KvWrite : public std::enable_shared_from_this<KvWrite> {
  public:
-  KvWrite(server::Node* node, std::shared_ptr<server::ReadPool> pool,
-          const server::Credentials& credentials,
+  KvWrite(node::Node* node, std::shared_ptr<node::ReadPool> pool,
+          const node::Credentials& credentials,
           etcdserverpb::InternalRaftRequest* request, Reply reply)
       : node_(node),
         pool_(std::move(pool)),
@@ -28,16 +28,16 @@ class KvWrite : public std::enable_shared_from_this<KvWrite> {
   // proposed, and applies its writes even if a range fails here. So such a
   // transaction must not reach the log.
   void Start() {
-    names_revision_ = request_->has_txn() && server::NamesRevision(Request());
+    names_revision_ = request_->has_txn() && node::NamesRevision(Request());
     names_revision_ ? CatchUp() : Admit();
   }
 
  private:
   TxnRequest Request() const {
-    if (request_->has_txn()) return server::FromProto(request_->txn());
+    if (request_->has_txn()) return node::FromProto(request_->txn());
     if (request_->has_put())
-      return server::AsTxn(server::FromProto(request_->put()));
-    return server::AsTxn(server::FromProto(request_->delete_range()));
+      return node::AsTxn(node::FromProto(request_->put()));
+    return node::AsTxn(node::FromProto(request_->delete_range()));
   }
 
   // A member that lags must not judge revisions or permissions by old state.
@@ -49,7 +49,7 @@ class KvWrite : public std::enable_shared_from_this<KvWrite> {
   }
 
   Status CheckAccess() const {
-    ASSIGN_OR_RETURN(const server::Access access,
+    ASSIGN_OR_RETURN(const node::Access access,
                      node_->auth()->AccessOf(credentials_));
     return access.Check(*request_, node_->store()->leases());
   }
@@ -59,11 +59,11 @@ class KvWrite : public std::enable_shared_from_this<KvWrite> {
       return caught_up_ ? reply_(std::move(allowed)) : CatchUp();
     }
     const auto self = shared_from_this();
-    server::ReadOrRefuse(
+    node::ReadOrRefuse(
         pool_.get(), credentials_.budget,
-        [this]() -> StatusOr<std::unique_ptr<server::TxnReads>> {
-          return std::make_unique<server::TxnReads>(
-              *node_->store(), Request(), server::TxnReads::Purpose::kPreview);
+        [this]() -> StatusOr<std::unique_ptr<node::TxnReads>> {
+          return std::make_unique<node::TxnReads>(
+              *node_->store(), Request(), node::TxnReads::Purpose::kPreview);
         },
         [self](const StatusOr<TxnResult>& preview) {
           self->Previewed(preview.status());
@@ -79,27 +79,27 @@ class KvWrite : public std::enable_shared_from_this<KvWrite> {
     Status named = node_->auth()->NameCaller(credentials_, request_);
     if (!named.ok()) return reply_(std::move(named));
     node_->ProposeDeferred(request_, [self = shared_from_this()](
-                                         StatusOr<server::ApplyResult> result) {
+                                         StatusOr<node::ApplyResult> result) {
       if (!result.ok()) return self->reply_(result.status());
       self->Applied(std::move(*result));
     });
   }
 
-  void Applied(server::ApplyResult result) {
-    server::DeferredResult applied;
-    if (auto* deferred = std::get_if<server::DeferredResult>(&result)) {
+  void Applied(node::ApplyResult result) {
+    node::DeferredResult applied;
+    if (auto* deferred = std::get_if<node::DeferredResult>(&result)) {
       applied = std::move(*deferred);
     } else if (auto* txn = std::get_if<TxnResult>(&result)) {
       applied.result = std::move(*txn);
     } else if (auto* put = std::get_if<PutResult>(&result)) {
-      applied.result = server::AsTxnResult(std::move(*put));
+      applied.result = node::AsTxnResult(std::move(*put));
     } else {
       applied.result =
-          server::AsTxnResult(std::get<DeleteRangeResult>(std::move(result)));
+          node::AsTxnResult(std::get<DeleteRangeResult>(std::move(result)));
     }
-    server::ReadAfterApply(
+    node::ReadAfterApply(
         pool_.get(), credentials_.budget,
-        std::make_unique<server::TxnReads>(Request(), std::move(applied)),
+        std::make_unique<node::TxnReads>(Request(), std::move(applied)),
         [self = shared_from_this()](const StatusOr<TxnResult>& all) {
           if (!all.ok()) return self->reply_(all.status());
           self->reply_(self->Encode(*all));
@@ -116,10 +116,10 @@ class KvWrite : public std::enable_shared_from_this<KvWrite> {
                                            std::get<DeleteRangeResult>(only));
   }
 
-  server::Node* const node_;
+  node::Node* const node_;
   // Shared, because a write may be applied after its service is destroyed.
-  const std::shared_ptr<server::ReadPool> pool_;
-  const server::Credentials credentials_;
+  const std::shared_ptr<node::ReadPool> pool_;
+  const node::Credentials credentials_;
   etcdserverpb::InternalRaftRequest* const request_;
   const Reply reply_;
   bool names_revision_ = false;
@@ -128,8 +128,8 @@ class KvWrite : public std::enable_shared_from_this<KvWrite> {
 
 }  // namespace
 
-void WriteWithReads(server::Node* node, std::shared_ptr<server::ReadPool> pool,
-                    const server::Credentials& credentials,
+void WriteWithReads(node::Node* node, std::shared_ptr<node::ReadPool> pool,
+                    const node::Credentials& credentials,
                     etcdserverpb::InternalRaftRequest* request, Reply reply) {
   std::make_shared<KvWrite>(node, std::move(pool), credentials, request,
                             std::move(reply))

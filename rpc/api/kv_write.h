@@ -17,8 +17,8 @@ namespace strata::rpc {
 // loop unless they are short, and no error means "not applied".
 //
 // `request` lives until `reply` is called. Any thread.
-void WriteWithReads(server::Node* node, std::shared_ptr<server::ReadPool> pool,
-                    const server::Credentials& credentials,
+void WriteWithReads(node::Node* node, std::shared_ptr<node::ReadPool> pool,
+                    const node::Credentials& credentials,
                     etcdserverpb::InternalRaftRequest* request, Reply reply);
 
 }  // namespace strata::rpc

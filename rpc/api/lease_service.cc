@@ -22,9 +22,9 @@ constexpr uint64_t kListedBytes = 64;
 
 // Reserves for a list of `items` that have `bytes` together. The list is copied
 // twice before it is serialized.
-Status ReserveForList(const server::Credentials& credentials, uint64_t items,
+Status ReserveForList(const node::Credentials& credentials, uint64_t items,
                       uint64_t bytes) {
-  server::CallBudget* const budget = credentials.budget;
+  node::CallBudget* const budget = credentials.budget;
   if (budget == nullptr) return Status::Ok();
   return budget->Reserve(items * kListedBytes + 2 * bytes +
                          budget->CostOf(bytes, items));
@@ -34,13 +34,13 @@ Status ReserveForList(const server::Credentials& credentials, uint64_t items,
 // leader, as its grant may not be applied here yet. The keys are returned only
 // if the caller may read them all.
 StatusOr<std::string> AnswerTimeToLive(
-    server::Node* node, const server::Credentials& credentials, LeaseId id,
-    const StatusOr<server::LeaseDescription>& lease) {
+    node::Node* node, const node::Credentials& credentials, LeaseId id,
+    const StatusOr<node::LeaseDescription>& lease) {
   if (!lease.ok() && lease.status().code() != Code::kNotFound) {
     return lease.status();
   }
   if (lease.ok() && !lease->keys.empty()) {
-    ASSIGN_OR_RETURN(const server::Access access,
+    ASSIGN_OR_RETURN(const node::Access access,
                      node->auth()->AccessOf(credentials));
     const bool is_root = access.CheckRoot().ok();  // however old its token
     uint64_t bytes = 0;
@@ -64,7 +64,7 @@ StatusOr<std::string> AnswerTimeToLive(
 class KeepAlive : public StreamHandler,
                   public std::enable_shared_from_this<KeepAlive> {
  public:
-  KeepAlive(server::Node* node, std::shared_ptr<StreamSink> sink)
+  KeepAlive(node::Node* node, std::shared_ptr<StreamSink> sink)
       : node_(node), sink_(std::move(sink)) {}
 
   // The next request is read only after this one has its response, so responses
@@ -109,7 +109,7 @@ class KeepAlive : public StreamHandler,
 
   // Renewing a lease requires permission to write its keys.
   Status CheckRenewal(LeaseId id) const {
-    ASSIGN_OR_RETURN(const server::Access access,
+    ASSIGN_OR_RETURN(const node::Access access,
                      node_->auth()->AccessOf(sink_->credentials()));
     RETURN_IF_ERROR(access.CheckUser());
     return access.CheckLeaseWrite(node_->store()->leases(), id);
@@ -137,7 +137,7 @@ class KeepAlive : public StreamHandler,
     sink_->ReadMore();
   }
 
-  server::Node* const node_;
+  node::Node* const node_;
   const std::shared_ptr<StreamSink> sink_;
   Mutex mutex_;
   State state_ GUARDED_BY(mutex_) = State::kAnswered;
@@ -147,15 +147,15 @@ class KeepAlive : public StreamHandler,
 
 }  // namespace
 
-void LeaseService::LeaseGrant(const server::Credentials& credentials,
+void LeaseService::LeaseGrant(const node::Credentials& credentials,
                               etcdserverpb::LeaseGrantRequest* request,
                               Reply reply) {
   if (request->id() == 0) request->set_id(node_->NewLeaseId().value());
   auto* const proposal = NewRaftRequest(request);
   proposal->unsafe_arena_set_allocated_lease_grant(request);
-  Propose<server::LeaseGrantResult>(
+  Propose<node::LeaseGrantResult>(
       node_, credentials, proposal,
-      [](const ResponseHeader& header, const server::LeaseGrantResult& result) {
+      [](const ResponseHeader& header, const node::LeaseGrantResult& result) {
         etcdserverpb::LeaseGrantResponse response;
         FillHeader(header, response.mutable_header());
         response.set_id(result.id.value());
@@ -165,7 +165,7 @@ void LeaseService::LeaseGrant(const server::Credentials& credentials,
       std::move(reply));
 }
 
-void LeaseService::LeaseRevoke(const server::Credentials& credentials,
+void LeaseService::LeaseRevoke(const node::Credentials& credentials,
                                etcdserverpb::LeaseRevokeRequest* request,
                                Reply reply) {
   auto* const proposal = NewRaftRequest(request);
@@ -179,7 +179,7 @@ void LeaseService::LeaseRevoke(const server::Credentials& credentials,
 }
 
 void LeaseService::LeaseTimeToLive(
-    const server::Credentials& credentials,
+    const node::Credentials& credentials,
     etcdserverpb::LeaseTimeToLiveRequest* request, Reply reply) {
   if (Status usable = CheckLocalCopy(*node_); !usable.ok()) {
     return reply(std::move(usable));
@@ -194,20 +194,20 @@ void LeaseService::LeaseTimeToLive(
   node_->DescribeLease(
       id, request->keys(),
       [node = node_, credentials, id, reply = std::move(reply)](
-          const StatusOr<server::LeaseDescription>& lease) {
+          const StatusOr<node::LeaseDescription>& lease) {
         reply(AnswerTimeToLive(node, credentials, id, lease));
       });
 }
 
 void LeaseService::LeaseLeases(
-    const server::Credentials& credentials,
+    const node::Credentials& credentials,
     // It owns its reply. NOLINTNEXTLINE(performance-unnecessary-value-param)
     etcdserverpb::LeaseLeasesRequest*, Reply reply) {
   reply(ListFor(credentials));
 }
 
 StatusOr<std::string> LeaseService::ListFor(
-    const server::Credentials& credentials) const {
+    const node::Credentials& credentials) const {
   const uint64_t leases = node_->store()->leases().size();
   RETURN_IF_ERROR(
       ReserveForList(credentials, leases, leases * sizeof(LeaseId)));
@@ -220,9 +220,9 @@ StatusOr<std::string> LeaseService::ListFor(
 }
 
 StatusOr<std::vector<LeaseId>> ListLeases(
-    server::Node* node, const server::Credentials& credentials) {
+    node::Node* node, const node::Credentials& credentials) {
   const uint64_t changes = node->auth()->store().changes();
-  ASSIGN_OR_RETURN(const server::Access access,
+  ASSIGN_OR_RETURN(const node::Access access,
                    node->auth()->AccessOf(credentials));
   RETURN_IF_ERROR(access.CheckUser());
   RETURN_IF_ERROR(CheckLocalCopy(*node));
@@ -236,7 +236,7 @@ StatusOr<std::vector<LeaseId>> ListLeases(
   return ids;
 }
 
-StreamMethod LeaseKeepAliveMethod(server::Node* node) {
+StreamMethod LeaseKeepAliveMethod(node::Node* node) {
   return {"/etcdserverpb.Lease/LeaseKeepAlive",
           [node](std::shared_ptr<StreamSink> sink) {
             return std::make_shared<KeepAlive>(node, std::move(sink));

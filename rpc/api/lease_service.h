@@ -13,32 +13,32 @@ namespace strata::rpc {
 // The Lease service, except for the KeepAlive stream (see below). Thread-safe.
 class LeaseService {
  public:
-  explicit LeaseService(server::Node* node) : node_(node) {}
+  explicit LeaseService(node::Node* node) : node_(node) {}
 
-  void LeaseGrant(const server::Credentials& credentials,
+  void LeaseGrant(const node::Credentials& credentials,
                   etcdserverpb::LeaseGrantRequest* request, Reply reply);
-  void LeaseRevoke(const server::Credentials& credentials,
+  void LeaseRevoke(const node::Credentials& credentials,
                    etcdserverpb::LeaseRevokeRequest* request, Reply reply);
-  void LeaseTimeToLive(const server::Credentials& credentials,
+  void LeaseTimeToLive(const node::Credentials& credentials,
                        etcdserverpb::LeaseTimeToLiveRequest* request,
                        Reply reply);
-  void LeaseLeases(const server::Credentials& credentials,
+  void LeaseLeases(const node::Credentials& credentials,
                    etcdserverpb::LeaseLeasesRequest* request, Reply reply);
 
  private:
-  StatusOr<std::string> ListFor(const server::Credentials& credentials) const;
+  StatusOr<std::string> ListFor(const node::Credentials& credentials) const;
 
-  server::Node* const node_;
+  node::Node* const node_;
 };
 
 // Returns Node::Leases(), or fails unless the caller may read all keys of all
 // leases.
 StatusOr<std::vector<LeaseId>> ListLeases(
-    server::Node* node, const server::Credentials& credentials);
+    node::Node* node, const node::Credentials& credentials);
 
 // Lease.LeaseKeepAlive: each request renews a lease and gets a response, in
 // order, with the new TTL. A TTL of 0 means that the lease and its keys no
 // longer exist. `node` outlives the method.
-StreamMethod LeaseKeepAliveMethod(server::Node* node);
+StreamMethod LeaseKeepAliveMethod(node::Node* node);
 
 }  // namespace strata::rpc

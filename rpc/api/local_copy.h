@@ -8,8 +8,8 @@ namespace strata::rpc {
 
 // For whatever serves the node's data without ReadIndex. Unavailable if the
 // node has lost its replication log, so that the client tries another instance.
-inline Status CheckLocalCopy(const server::Node& node) {
-  const Status lost = server::CheckLogNotLost(node.replication());
+inline Status CheckLocalCopy(const node::Node& node) {
+  const Status lost = node::CheckLogNotLost(node.replication());
   return lost.ok() ? lost : UnavailableError(lost.message());
 }
 

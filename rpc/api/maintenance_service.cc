@@ -14,7 +14,7 @@
 namespace strata::rpc {
 namespace {
 
-void FillAlarm(const server::AlarmRecord& alarm,
+void FillAlarm(const node::AlarmRecord& alarm,
                etcdserverpb::AlarmMember* out) {
   out->set_memberid(alarm.member.value());
   out->set_alarm(static_cast<etcdserverpb::AlarmType>(alarm.type));
@@ -22,7 +22,7 @@ void FillAlarm(const server::AlarmRecord& alarm,
 
 // Formats an alarm as etcd does: zero fields are omitted, and a space follows
 // each field.
-std::string AlarmText(const server::AlarmRecord& alarm) {
+std::string AlarmText(const node::AlarmRecord& alarm) {
   std::string text;
   if (alarm.member != MemberId(0)) {
     text += "memberID:" + std::to_string(alarm.member.value()) + " ";
@@ -39,18 +39,18 @@ bool AsksForVersion(const etcdserverpb::StatusRequest& request) {
   const std::string bytes = request.SerializeAsString();
   wire::Reader reader(bytes);
   for (wire::Field field; reader.Next(&field);) {
-    if (field.number == server::StatusExtension::kVersionField) return true;
+    if (field.number == node::StatusExtension::kVersionField) return true;
   }
   return false;
 }
 
 std::string AlarmAnswer(Level level, const ResponseHeader& header,
-                        const server::AlarmResult& result) {
+                        const node::AlarmResult& result) {
   etcdserverpb::AlarmResponse response;
   if (level.AnswersAlarmHeader()) {
     FillHeader(header, response.mutable_header());
   }
-  for (const server::AlarmRecord& alarm : result.alarms) {
+  for (const node::AlarmRecord& alarm : result.alarms) {
     FillAlarm(alarm, response.add_alarms());
   }
   return response.SerializeAsString();
@@ -60,7 +60,7 @@ std::string AlarmAnswer(Level level, const ResponseHeader& header,
 
 // A handler owns its reply. NOLINTNEXTLINE(performance-unnecessary-value-param)
 void MaintenanceService::Status(etcdserverpb::StatusRequest* in, Reply reply) {
-  const server::ReplicatorStatus replication = node_->replication();
+  const node::ReplicatorStatus replication = node_->replication();
   const engine::BackendSizes sizes = node_->store()->Sizes();
   etcdserverpb::StatusResponse response;
   FillHeader(CurrentHeader(node_), response.mutable_header());
@@ -78,11 +78,11 @@ void MaintenanceService::Status(etcdserverpb::StatusRequest* in, Reply reply) {
   if (!replication.trouble.ok()) {
     response.add_errors(replication.trouble.message());
   }
-  for (const server::AlarmRecord& alarm : node_->alarms()) {
+  for (const node::AlarmRecord& alarm : node_->alarms()) {
     response.add_errors(AlarmText(alarm));
   }
   const snapshot::Membership membership = node_->membership();
-  const server::NodeStats stats = node_->stats();
+  const node::NodeStats stats = node_->stats();
   if (node_->level().StoresStorageVersion()) {
     response.set_storageversion(membership.cluster_version);
     response.set_dbsizequota(stats.quota_bytes);
@@ -90,12 +90,12 @@ void MaintenanceService::Status(etcdserverpb::StatusRequest* in, Reply reply) {
     response.mutable_downgradeinfo()->set_enabled(downgrade.enabled);
     response.mutable_downgradeinfo()->set_targetversion(downgrade.target);
   }
-  server::PeerReport peers = node_->peer_report();
+  node::PeerReport peers = node_->peer_report();
   if (!peers.two_clusters.empty()) response.add_errors(peers.two_clusters);
-  server::StatusExtension extension = {
+  node::StatusExtension extension = {
       .avoids_leadership = stats.avoids_leadership,
       .awaits_vote = AwaitsVote(*node_),
-      .disk_full = server::IsLocalDiskFull(node_->CheckDiskSpace()),
+      .disk_full = node::IsLocalDiskFull(node_->CheckDiskSpace()),
       .warnings = std::move(peers.unreachable)};
   if (AsksForVersion(*in)) extension.version = kVersion;
   if (const StepBoard* const board = StepBoard::Of(logger_)) {
@@ -108,7 +108,7 @@ void MaintenanceService::Status(etcdserverpb::StatusRequest* in, Reply reply) {
 }
 
 // Every user may list the alarms; only "root" may change them.
-void MaintenanceService::Alarm(const server::Credentials& credentials,
+void MaintenanceService::Alarm(const node::Credentials& credentials,
                                etcdserverpb::AlarmRequest* request,
                                Reply reply) {
   const bool asks = request->action() == etcdserverpb::AlarmRequest::GET;
@@ -117,15 +117,15 @@ void MaintenanceService::Alarm(const server::Credentials& credentials,
   if (!allowed.ok()) return reply(std::move(allowed));
   const Level level = node_->level();
   if (request->action() == etcdserverpb::AlarmRequest::ACTIVATE &&
-      !server::CanBeRaised({MemberId(request->memberid()), request->alarm()},
+      !node::CanBeRaised({MemberId(request->memberid()), request->alarm()},
                            node_->membership().cluster_version)) {
     return reply(AlarmAnswer(level, CurrentHeader(node_), {}));
   }
   auto* const proposal = NewRaftRequest(request);
   proposal->unsafe_arena_set_allocated_alarm(request);
-  Propose<server::AlarmResult>(
+  Propose<node::AlarmResult>(
       node_, credentials, proposal,
-      [level](const ResponseHeader& header, const server::AlarmResult& result) {
+      [level](const ResponseHeader& header, const node::AlarmResult& result) {
         return AlarmAnswer(level, header, result);
       },
       std::move(reply));

@@ -14,20 +14,20 @@ namespace strata::rpc {
 // revision.
 class MaintenanceService {
  public:
-  MaintenanceService(server::Node* node, Loop* hasher, Logger* logger)
+  MaintenanceService(node::Node* node, Loop* hasher, Logger* logger)
       : node_(node), hasher_(hasher), logger_(logger) {}
 
   void Status(etcdserverpb::StatusRequest* request, Reply reply);
   void Hash(etcdserverpb::HashRequest* request, Reply reply);
   void HashKV(etcdserverpb::HashKVRequest* request, Reply reply);
-  void Alarm(const server::Credentials& credentials,
+  void Alarm(const node::Credentials& credentials,
              etcdserverpb::AlarmRequest* request, Reply reply);
   void Defragment(etcdserverpb::DefragmentRequest* request, Reply reply);
   void Downgrade(etcdserverpb::DowngradeRequest* request, Reply reply);
   void MoveLeader(etcdserverpb::MoveLeaderRequest* request, Reply reply);
 
  private:
-  server::Node* const node_;
+  node::Node* const node_;
   Loop* const hasher_;
   Logger* const logger_;
 };

@@ -46,14 +46,14 @@ constexpr std::pair<std::string_view, wire::Schema (*)()> kOwnMessages[] = {
     {"KeptPrefixes", SchemaOf<KeptPrefixes>},
     {"PurgeRequest", SchemaOf<PurgeRequest>},
     {"PurgeResponse", SchemaOf<PurgeResponse>},
-    {"Limits", SchemaOf<server::Limits>},
-    {"LimitChange", SchemaOf<server::LimitChange>},
+    {"Limits", SchemaOf<node::Limits>},
+    {"LimitChange", SchemaOf<node::LimitChange>},
     {"UsageRequest", NoFields},  // see UsageReport::kQuickRequest
-    {"UsageReport", SchemaOf<server::UsageReport>},
+    {"UsageReport", SchemaOf<node::UsageReport>},
     {"Erasure", SchemaOf<EraseCall>},
-    {"Base", SchemaOf<server::BaseCall>},
-    {"PromoteRequest", SchemaOf<server::PromoteRequest>},
-    {"PromoteResponse", SchemaOf<server::PromoteResponse>},
+    {"Base", SchemaOf<node::BaseCall>},
+    {"PromoteRequest", SchemaOf<node::PromoteRequest>},
+    {"PromoteResponse", SchemaOf<node::PromoteResponse>},
 };
 
 constexpr wire::Flags kLoggedName = kNoKey | wire::kAudited;

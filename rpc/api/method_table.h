@@ -63,7 +63,7 @@ enum Trait : uint32_t {
   // --- How its calls count against the limits of their caller ---
   kProposes = 1 << 9,  // it waits for the log, even if it only reads
   kExempt = 1 << 10,   // from every caller's limits
-  kVital = 1 << 11,    // see server::Charge; it is also exempt
+  kVital = 1 << 11,    // see node::Charge; it is also exempt
   kOfKeys = 1 << 12,   // its responses count as reads of keys
 
   // --- What its request is, for the code that looks inside ---

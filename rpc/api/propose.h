@@ -23,9 +23,9 @@ etcdserverpb::InternalRaftRequest* NewRaftRequest(Request* request) {
 
 // Proposes `request` on behalf of the user of `credentials`.
 inline void ProposeAs(
-    const server::Credentials& credentials, server::Node* node,
+    const node::Credentials& credentials, node::Node* node,
     etcdserverpb::InternalRaftRequest* request,
-    std::function<void(StatusOr<server::ApplyResult>)> reply) {
+    std::function<void(StatusOr<node::ApplyResult>)> reply) {
   Status named = node->auth()->NameCaller(credentials, request);
   if (!named.ok()) return reply(std::move(named));
   node->Propose(request, std::move(reply));
@@ -33,12 +33,12 @@ inline void ProposeAs(
 
 // Like ProposeAs, but replies with `encode(header, result)`.
 template <typename Result, typename Encode>
-void Propose(server::Node* node, const server::Credentials& credentials,
+void Propose(node::Node* node, const node::Credentials& credentials,
              etcdserverpb::InternalRaftRequest* request, Encode encode,
              Reply reply) {
   ProposeAs(credentials, node, request,
             [node, encode,
-             reply = std::move(reply)](StatusOr<server::ApplyResult> result) {
+             reply = std::move(reply)](StatusOr<node::ApplyResult> result) {
               if (!result.ok()) return reply(result.status());
               reply(encode(CurrentHeader(node), std::get<Result>(*result)));
             });

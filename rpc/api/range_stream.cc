@@ -54,7 +54,7 @@ int64_t KeysPerPiece(const RangeResult& piece) {
 class RangeStream : public StreamHandler,
                     public std::enable_shared_from_this<RangeStream> {
  public:
-  RangeStream(server::Node* node, std::shared_ptr<server::ReadPool> pool,
+  RangeStream(node::Node* node, std::shared_ptr<node::ReadPool> pool,
               Loop* timer, std::shared_ptr<StreamSink> sink)
       : node_(node),
         pool_(std::move(pool)),
@@ -85,7 +85,7 @@ class RangeStream : public StreamHandler,
  private:
   Status Take(std::string_view bytes) {
     RETURN_IF_ERROR(ParseRequest(bytes, &request_));
-    RETURN_IF_ERROR(server::CheckRange(request_));
+    RETURN_IF_ERROR(node::CheckRange(request_));
     listing_ = !InKeyOrder(request_);
     if (!listing_ ||
         request_.sort_order() == etcdserverpb::RangeRequest::NONE) {
@@ -122,7 +122,7 @@ class RangeStream : public StreamHandler,
     pool_->Add(budget_ == nullptr ? nullptr : budget_->account(),
                [self = shared_from_this()] {
                  self->TakeTurn();
-                 return server::ReadPool::Next::kDone;
+                 return node::ReadPool::Next::kDone;
                });
   }
 
@@ -170,7 +170,7 @@ class RangeStream : public StreamHandler,
       reader_ = node_->store()->Pin();
       const std::optional<Timestamp> now = node_->expirer()->HideUntil();
       if (now.has_value() && request_.revision() <= 0)
-        overdue_.emplace(reader_.get(), server::FromProto(request_).range,
+        overdue_.emplace(reader_.get(), node::FromProto(request_).range,
                          *now);
     }
     if (!overdue_) return true;
@@ -271,14 +271,14 @@ class RangeStream : public StreamHandler,
   }
 
   Status CheckAccess() const {
-    ASSIGN_OR_RETURN(const server::Access access,
+    ASSIGN_OR_RETURN(const node::Access access,
                      node_->auth()->AccessOf(sink_->credentials()));
     return access.CheckRead(
         {.key = request_.key(), .end = request_.range_end()});
   }
 
   RangeRequest NextPiece() const {
-    RangeRequest piece = server::FromProto(request_);
+    RangeRequest piece = node::FromProto(request_);
     piece.max_bytes = kPieceBytes;
     piece.limit = request_.limit() > 0
                       ? std::min(request_.limit() - taken_, piece_keys_)
@@ -290,11 +290,11 @@ class RangeStream : public StreamHandler,
     return piece;
   }
 
-  server::Node* const node_;
-  const std::shared_ptr<server::ReadPool> pool_;
+  node::Node* const node_;
+  const std::shared_ptr<node::ReadPool> pool_;
   Loop* const timer_;
   const std::shared_ptr<StreamSink> sink_;
-  server::CallBudget* const budget_;  // lives as long as the sink; may be null
+  node::CallBudget* const budget_;  // lives as long as the sink; may be null
   etcdserverpb::RangeRequest request_;  // constant once parsed
 
   // Used by the turn while reading_ is set, otherwise under the mutex.
@@ -302,7 +302,7 @@ class RangeStream : public StreamHandler,
       reader_;                               // null once the rest is listed
   std::unique_ptr<engine::RangeScan> scan_;  // of a piece, or of the whole rest
   bool listing_ = false;                     // it is of the whole rest
-  std::optional<server::OverdueKeys> overdue_;  // that a standby hides
+  std::optional<node::OverdueKeys> overdue_;  // that a standby hides
   bool first_read_ = false;
   Revision first_revision_;  // the store's revision at the first piece
   int64_t count_ = 0;
@@ -319,8 +319,8 @@ class RangeStream : public StreamHandler,
 
 }  // namespace
 
-StreamMethod RangeStreamMethod(server::Node* node,
-                               std::shared_ptr<server::ReadPool> pool,
+StreamMethod RangeStreamMethod(node::Node* node,
+                               std::shared_ptr<node::ReadPool> pool,
                                Loop* timer) {
   return {
       "/etcdserverpb.KV/RangeStream",

@@ -22,8 +22,8 @@ namespace strata::rpc {
 // A compaction does not end the stream. If one passes its revision, the stream
 // lists its remaining keys, within the call's budget, so that the compaction
 // need not wait for the client. `timer` looks for that while the client pauses.
-StreamMethod RangeStreamMethod(server::Node* node,
-                               std::shared_ptr<server::ReadPool> pool,
+StreamMethod RangeStreamMethod(node::Node* node,
+                               std::shared_ptr<node::ReadPool> pool,
                                Loop* timer);
 
 }  // namespace strata::rpc

@@ -22,11 +22,11 @@ namespace {
 class SlowSink : public StreamSink {
  public:
   explicit SlowSink(int room, uint64_t budget_bytes = 0)
-      : budget_(std::make_shared<server::ConnectionBudget>(
-            std::make_shared<server::Budget>(budget_bytes))),
+      : budget_(std::make_shared<node::ConnectionBudget>(
+            std::make_shared<node::Budget>(budget_bytes))),
         room_(room) {}
 
-  server::Credentials credentials() const override {
+  node::Credentials credentials() const override {
     return {.budget = &budget_};
   }
 
@@ -84,7 +84,7 @@ class SlowSink : public StreamSink {
   }
 
  private:
-  mutable server::CallBudget budget_;
+  mutable node::CallBudget budget_;
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   // Guarded by mutex_:
@@ -133,8 +133,8 @@ class RangeStreamTest : public testing::Test {
   }
 
   TestMember member_{Level::V3_6()};
-  const std::shared_ptr<server::ReadPool> pool_ =
-      std::make_shared<server::ReadPool>(std::vector<Loop*>{member_.worker()});
+  const std::shared_ptr<node::ReadPool> pool_ =
+      std::make_shared<node::ReadPool>(std::vector<Loop*>{member_.worker()});
 };
 
 TEST_F(RangeStreamTest, PiecesMergedAreTheAnswerOfRange) {

@@ -22,7 +22,7 @@ constexpr auto kPatience = std::chrono::minutes(1);
 class SnapshotStream : public StreamHandler,
                        public std::enable_shared_from_this<SnapshotStream> {
  public:
-  SnapshotStream(server::Node* node, Loop* copier, bool linearizable,
+  SnapshotStream(node::Node* node, Loop* copier, bool linearizable,
                  Logger* logger, std::shared_ptr<StreamSink> sink)
       : node_(node),
         copier_(copier),
@@ -121,7 +121,7 @@ class SnapshotStream : public StreamHandler,
     return Status::Ok();
   }
 
-  server::Node* const node_;
+  node::Node* const node_;
   Loop* const copier_;
   const bool linearizable_;
   Logger* const logger_;
@@ -138,7 +138,7 @@ class SnapshotStream : public StreamHandler,
 
 }  // namespace
 
-StreamMethod SnapshotMethod(server::Node* node, Loop* copier, bool linearizable,
+StreamMethod SnapshotMethod(node::Node* node, Loop* copier, bool linearizable,
                             Logger* logger) {
   return {
       "/etcdserverpb.Maintenance/Snapshot",

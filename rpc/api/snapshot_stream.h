@@ -15,7 +15,7 @@ namespace strata::rpc {
 //
 // etcd sends what the member has. If `linearizable`, the snapshot has every
 // acknowledged write, or the call fails.
-StreamMethod SnapshotMethod(server::Node* node, Loop* copier,
+StreamMethod SnapshotMethod(node::Node* node, Loop* copier,
                             bool linearizable = false,
                             Logger* logger = Logger::Null());
 

@@ -121,7 +121,7 @@ class StreamSink {
   virtual ~StreamSink() = default;
 
   // The caller's credentials. Their data lives as long as the sink.
-  virtual server::Credentials credentials() const { return {}; }
+  virtual node::Credentials credentials() const { return {}; }
   // The call's metadata. Its data also lives as long as the sink.
   virtual CallMetadata metadata() const { return {.is_stream = true}; }
 

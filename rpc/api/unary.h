@@ -24,7 +24,7 @@ struct UnaryMethod {
   std::string path = {};  // "/etcdserverpb.KV/Range"
   // Thread-safe. `request` is borrowed during the call, `arena` and what the
   // credentials refer to until `reply`.
-  std::function<void(const server::Credentials& credentials,
+  std::function<void(const node::Credentials& credentials,
                      std::string_view request, google::protobuf::Arena* arena,
                      Reply reply)>
       call = {};
@@ -42,7 +42,7 @@ std::string GrpcErrorText(const Status& status);
 // reply)`. The request lives on the arena. ParseRequest decodes it.
 template <typename Request, typename Serve>
 UnaryMethod MakeUnaryOf(const std::string& path, Serve serve) {
-  auto call = [serve = std::move(serve)](const server::Credentials& credentials,
+  auto call = [serve = std::move(serve)](const node::Credentials& credentials,
                                          std::string_view bytes,
                                          google::protobuf::Arena* arena,
                                          Reply reply) {
@@ -60,10 +60,10 @@ UnaryMethod MakeUnaryOf(const std::string& path, Serve serve) {
 // caller's credentials.
 template <typename Request, typename Service>
 UnaryMethod MakeUnary(const std::string& path, Service* service,
-                      void (Service::*method)(const server::Credentials&,
+                      void (Service::*method)(const node::Credentials&,
                                               Request*, Reply)) {
   return MakeUnaryOf<Request>(
-      path, [service, method](const server::Credentials& credentials,
+      path, [service, method](const node::Credentials& credentials,
                               Request* request, Reply reply) {
         (service->*method)(credentials, request, std::move(reply));
       });
@@ -72,7 +72,7 @@ template <typename Request, typename Service>
 UnaryMethod MakeUnary(const std::string& path, Service* service,
                       void (Service::*method)(Request*, Reply)) {
   return MakeUnaryOf<Request>(
-      path, [service, method](const server::Credentials&, Request* request,
+      path, [service, method](const node::Credentials&, Request* request,
                               Reply reply) {
         (service->*method)(request, std::move(reply));
       });

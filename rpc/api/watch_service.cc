@@ -210,17 +210,17 @@ class WatchService::Handler : public StreamHandler,
   // If users or roles have changed, cancels the watchers of keys that the
   // client may no longer read, and returns their ids.
   std::vector<WatchId> CheckAgain() REQUIRES(mutex_) {
-    const server::AuthStore& store = node()->auth()->store();
+    const node::AuthStore& store = node()->auth()->store();
     const uint64_t changes = store.changes();
     if (std::exchange(checked_at_, changes) == changes) return {};
-    server::Caller caller{.user = user_};
+    node::Caller caller{.user = user_};
     if (user_.empty()) {  // no user was required when the watchers began
       auto known = node()->auth()->Identify(sink_->credentials());
       if (known.ok()) caller = *std::move(known);
     }
     // Check the user's current permissions, however old the token is.
     if (!caller.user.empty()) caller.revision = UINT64_MAX;
-    const server::Access access = store.AccessOf(caller);
+    const node::Access access = store.AccessOf(caller);
     return stream_->CancelFor([&access](const KeyRange& range) {
       const Status allowed = access.CheckRead(range);
       return allowed.ok() ? std::string() : GrpcErrorText(allowed);
@@ -304,12 +304,12 @@ class WatchService::Handler : public StreamHandler,
   uint64_t max_bytes() const {
     return service_->options_.max_request_bytes + limits::kGrpcOverheadBytes;
   }
-  server::Node* node() const { return service_->node_; }
+  node::Node* node() const { return service_->node_; }
 
   WatchService* const service_;
   const std::shared_ptr<StreamSink> sink_;
   // Null: watchers are not counted. It lives as long as the sink.
-  server::WatcherMeter* const meter_ = sink_->credentials().watchers;
+  node::WatcherMeter* const meter_ = sink_->credentials().watchers;
   const uint64_t client_;  // takes turns with other clients
 
   Mutex mutex_;

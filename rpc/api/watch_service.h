@@ -22,7 +22,7 @@ struct WatchServiceOptions {
 // otherwise only a position in the store's changes.
 class WatchService {
  public:
-  WatchService(server::Node* node, WatchServiceOptions options)
+  WatchService(node::Node* node, WatchServiceOptions options)
       : node_(node), options_(options) {}
 
   // The service outlives its streams.
@@ -31,7 +31,7 @@ class WatchService {
  private:
   class Handler;
 
-  server::Node* const node_;
+  node::Node* const node_;
   const WatchServiceOptions options_;
 };
 

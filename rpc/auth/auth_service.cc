@@ -16,25 +16,25 @@ using etcdserverpb::InternalRaftRequest;
 
 // Fills in the fields of a response other than its header.
 template <typename Response>
-void Fill(const server::AuthResult&, Response*) {}
-void Fill(const server::AuthResult& result,
+void Fill(const node::AuthResult&, Response*) {}
+void Fill(const node::AuthResult& result,
           etcdserverpb::AuthStatusResponse* response) {
   response->set_enabled(result.enabled);
   response->set_authrevision(result.revision);
 }
-void Fill(const server::AuthResult& result,
+void Fill(const node::AuthResult& result,
           etcdserverpb::AuthUserGetResponse* response) {
   for (const std::string& name : result.names) response->add_roles(name);
 }
-void Fill(const server::AuthResult& result,
+void Fill(const node::AuthResult& result,
           etcdserverpb::AuthUserListResponse* response) {
   for (const std::string& name : result.names) response->add_users(name);
 }
-void Fill(const server::AuthResult& result,
+void Fill(const node::AuthResult& result,
           etcdserverpb::AuthRoleListResponse* response) {
   for (const std::string& name : result.names) response->add_roles(name);
 }
-void Fill(const server::AuthResult& result,
+void Fill(const node::AuthResult& result,
           etcdserverpb::AuthRoleGetResponse* response) {
   for (const authpb::Permission& each : result.permissions) {
     *response->add_perm() = each;
@@ -43,14 +43,14 @@ void Fill(const server::AuthResult& result,
 
 // Sends the request, which `set` puts into the entry, through the log.
 template <typename Response, typename Request>
-void ProposeAuth(server::Node* node, const server::Credentials& credentials,
+void ProposeAuth(node::Node* node, const node::Credentials& credentials,
                  void (InternalRaftRequest::*set)(Request*), Request* request,
                  Reply reply) {
   InternalRaftRequest* const proposal = NewRaftRequest(request);
   (proposal->*set)(request);
-  Propose<server::AuthResult>(
+  Propose<node::AuthResult>(
       node, credentials, proposal,
-      [](const ResponseHeader& header, const server::AuthResult& result) {
+      [](const ResponseHeader& header, const node::AuthResult& result) {
         Response response;
         FillHeader(header, response.mutable_header());
         Fill(result, &response);
@@ -60,11 +60,11 @@ void ProposeAuth(server::Node* node, const server::Credentials& credentials,
 }
 
 template <typename Response, typename Request>
-UnaryMethod MakeLogged(server::Node* node, const std::string& name,
+UnaryMethod MakeLogged(node::Node* node, const std::string& name,
                        void (InternalRaftRequest::*set)(Request*)) {
   return MakeUnaryOf<Request>(
       "/etcdserverpb.Auth/" + name,
-      [node, set](const server::Credentials& credentials, Request* request,
+      [node, set](const node::Credentials& credentials, Request* request,
                   Reply reply) {
         ProposeAuth<Response>(node, credentials, set, request,
                               std::move(reply));
@@ -80,7 +80,7 @@ Status CheckNewName(const std::string& name) {
 
 // At a level at which members hash passwords themselves, others need the
 // password: the log has both then, and Strata members use the hash.
-bool OthersHash(const server::Node& node) {
+bool OthersHash(const node::Node& node) {
   if (!node.level().LogsPasswords()) return false;
   // Only a raft peer can be etcd.
   const snapshot::Membership membership = node.membership();
@@ -165,7 +165,7 @@ void AuthService::HashPasswordOf(Request* request, Next next, Reply reply) {
 }
 
 // Who may not add users does not have passwords hashed either.
-void AuthService::UserAdd(const server::Credentials& credentials,
+void AuthService::UserAdd(const node::Credentials& credentials,
                           etcdserverpb::AuthUserAddRequest* request,
                           Reply reply) {
   Status allowed = node_->auth()->CheckRoot(credentials);
@@ -190,7 +190,7 @@ void AuthService::UserAdd(const server::Credentials& credentials,
 }
 
 void AuthService::UserChangePassword(
-    const server::Credentials& credentials,
+    const node::Credentials& credentials,
     etcdserverpb::AuthUserChangePasswordRequest* request, Reply reply) {
   Status allowed = node_->auth()->CheckRoot(credentials);
   if (!allowed.ok()) return reply(std::move(allowed));
@@ -205,7 +205,7 @@ void AuthService::UserChangePassword(
   HashPasswordOf(request, propose, std::move(reply));
 }
 
-void AuthService::RoleAdd(const server::Credentials& credentials,
+void AuthService::RoleAdd(const node::Credentials& credentials,
                           etcdserverpb::AuthRoleAddRequest* request,
                           Reply reply) {
   Status named = CheckNewName(request->name());

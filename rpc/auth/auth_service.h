@@ -23,7 +23,7 @@ class AuthService {
   static constexpr size_t kMaxRoles = 10'000;
 
   // `loop`: see Login.
-  AuthService(server::Node* node, Loop* loop, Logger* logger)
+  AuthService(node::Node* node, Loop* loop, Logger* logger)
       : node_(node),
         loop_(loop),
         failed_(std::make_shared<FailedLogins>(loop, logger)) {}
@@ -31,12 +31,12 @@ class AuthService {
   std::vector<UnaryMethod> Methods();
 
   void Authenticate(etcdserverpb::AuthenticateRequest* request, Reply reply);
-  void UserAdd(const server::Credentials& credentials,
+  void UserAdd(const node::Credentials& credentials,
                etcdserverpb::AuthUserAddRequest* request, Reply reply);
-  void UserChangePassword(const server::Credentials& credentials,
+  void UserChangePassword(const node::Credentials& credentials,
                           etcdserverpb::AuthUserChangePasswordRequest* request,
                           Reply reply);
-  void RoleAdd(const server::Credentials& credentials,
+  void RoleAdd(const node::Credentials& credentials,
                etcdserverpb::AuthRoleAddRequest* request, Reply reply);
 
  private:
@@ -44,7 +44,7 @@ class AuthService {
   template <typename Request, typename Next>
   void HashPasswordOf(Request* request, Next next, Reply reply);
 
-  server::Node* const node_;
+  node::Node* const node_;
   Loop* const loop_;
   // Shared with the logins in progress, which may outlive the service.
   const std::shared_ptr<FailedLogins> failed_;

@@ -18,12 +18,12 @@ namespace {
 // Decides whether a call must wait until this member has caught up.
 class CatchUp {
  public:
-  CatchUp(server::Node* node, std::string_view path)
+  CatchUp(node::Node* node, std::string_view path)
       : node_(node),
         joined_(std::make_shared<std::atomic<bool>>(
             DescribeMethod(path).Has(kWhileJoining))) {}
 
-  bool Needed(const server::Credentials& credentials) const {
+  bool Needed(const node::Credentials& credentials) const {
     if (!*joined_) {
       if (!HasJoined(*node_)) return true;
       *joined_ = true;
@@ -33,7 +33,7 @@ class CatchUp {
   }
 
  private:
-  server::Node* node_;
+  node::Node* node_;
   std::shared_ptr<std::atomic<bool>> joined_;
 };
 
@@ -125,10 +125,10 @@ class WaitingHandler : public StreamHandler,
 
 }  // namespace
 
-void AwaitToken(server::Node* node, UnaryMethod* method) {
+void AwaitToken(node::Node* node, UnaryMethod* method) {
   method->call = [node, catch_up = CatchUp(node, method->path),
                   call = std::move(method->call)](
-                     const server::Credentials& credentials,
+                     const node::Credentials& credentials,
                      std::string_view request, google::protobuf::Arena* arena,
                      Reply reply) {
     if (!catch_up.Needed(credentials)) {
@@ -142,13 +142,13 @@ void AwaitToken(server::Node* node, UnaryMethod* method) {
   };
 }
 
-void AwaitToken(server::Node* node, const server::Credentials& credentials,
+void AwaitToken(node::Node* node, const node::Credentials& credentials,
                 std::function<void(const Status&)> done) {
   if (!CatchUp(node, "").Needed(credentials)) return done(Status::Ok());
   node->ReadIndex(std::move(done));
 }
 
-void AwaitToken(server::Node* node, StreamMethod* method) {
+void AwaitToken(node::Node* node, StreamMethod* method) {
   method->open =
       [node, catch_up = CatchUp(node, method->path),
        begin = std::move(method->open)](const std::shared_ptr<StreamSink>& sink)

@@ -13,11 +13,11 @@ namespace strata::rpc {
 // until it has. On a member that is still joining, and so has no keys, users or
 // members yet, all calls wait except Status and health checks. `node` outlives
 // the method.
-void AwaitToken(server::Node* node, UnaryMethod* method);
-void AwaitToken(server::Node* node, StreamMethod* method);
+void AwaitToken(node::Node* node, UnaryMethod* method);
+void AwaitToken(node::Node* node, StreamMethod* method);
 // The same wait for a caller that is not a method. Calls `done` once, on any
 // thread, possibly before it returns.
-void AwaitToken(server::Node* node, const server::Credentials& credentials,
+void AwaitToken(node::Node* node, const node::Credentials& credentials,
                 std::function<void(const Status&)> done);
 
 }  // namespace strata::rpc

@@ -12,10 +12,10 @@
 namespace strata::rpc {
 namespace {
 
-void RefuseAsLearner(const server::Node* node, UnaryMethod* method) {
+void RefuseAsLearner(const node::Node* node, UnaryMethod* method) {
   if (DescribeMethod(method->path).Has(kOnLearner)) return;
   method->call = [node, call = std::move(method->call)](
-                     const server::Credentials& credentials,
+                     const node::Credentials& credentials,
                      std::string_view request, google::protobuf::Arena* arena,
                      Reply reply) {
     if (node->is_learner()) return reply(errors::NotSupportedForLearner());
@@ -23,7 +23,7 @@ void RefuseAsLearner(const server::Node* node, UnaryMethod* method) {
   };
 }
 
-void RefuseAsLearner(const server::Node* node, StreamMethod* method) {
+void RefuseAsLearner(const node::Node* node, StreamMethod* method) {
   if (DescribeMethod(method->path).Has(kOnLearner)) return;
   method->open = [node, begin = std::move(method->open)](
                      const std::shared_ptr<StreamSink>& sink) {
@@ -49,7 +49,7 @@ Status LegacyError(const Status& refusal) {
 // API servers take turns to compact by writing this key, outside their prefix.
 // Only a grant of that single key shows that the user is meant to be one; a
 // range that happens to contain it does not.
-bool IsKubernetesCompactor(const StatusOr<server::Access>& access) {
+bool IsKubernetesCompactor(const StatusOr<node::Access>& access) {
   const std::string key = "compact_rev_key";
   const std::string next = key + '\0';
   return access.ok() && access->CheckWrite({.key = key}).ok() &&
@@ -58,7 +58,7 @@ bool IsKubernetesCompactor(const StatusOr<server::Access>& access) {
 
 class CallerCheck {
  public:
-  CallerCheck(server::Node* node, const std::string& path)
+  CallerCheck(node::Node* node, const std::string& path)
       : node_(node),
         path_(path),
         permission_(PermissionOf(path, node->level())),
@@ -71,7 +71,7 @@ class CallerCheck {
   }
 
   // REQUIRES: needed()
-  Status Run(const server::Credentials& credentials) const {
+  Status Run(const node::Credentials& credentials) const {
     if (permission_ == Permission::kUnguarded) {
       return Status(Code::kPermissionDenied,
                     "etcdserver: permission denied: the server has no access "
@@ -92,17 +92,17 @@ class CallerCheck {
   }
 
  private:
-  server::Node* node_;
+  node::Node* node_;
   std::string path_;
   Permission permission_;
   bool legacy_errors_;
 };
 
-void RequireAuth(server::Node* node, UnaryMethod* method) {
+void RequireAuth(node::Node* node, UnaryMethod* method) {
   const CallerCheck check(node, method->path);
   if (!check.needed()) return;
   method->call = [check, call = std::move(method->call)](
-                     const server::Credentials& credentials,
+                     const node::Credentials& credentials,
                      std::string_view request, google::protobuf::Arena* arena,
                      Reply reply) {
     Status allowed = check.Run(credentials);
@@ -111,7 +111,7 @@ void RequireAuth(server::Node* node, UnaryMethod* method) {
   };
 }
 
-void RequireAuth(server::Node* node, StreamMethod* method) {
+void RequireAuth(node::Node* node, StreamMethod* method) {
   const CallerCheck check(node, method->path);
   if (!check.needed()) return;
   method->open = [check, begin = std::move(method->open)](
@@ -124,7 +124,7 @@ void RequireAuth(server::Node* node, StreamMethod* method) {
 
 // The last wrapper runs first.
 template <typename Method>
-void GuardEach(server::Node* node, std::vector<Method>* methods) {
+void GuardEach(node::Node* node, std::vector<Method>* methods) {
   for (Method& method : *methods) {
     RequireAuth(node, &method);
     AwaitToken(node, &method);
@@ -134,11 +134,11 @@ void GuardEach(server::Node* node, std::vector<Method>* methods) {
 
 }  // namespace
 
-void Guard(server::Node* node, std::vector<UnaryMethod>* methods) {
+void Guard(node::Node* node, std::vector<UnaryMethod>* methods) {
   GuardEach(node, methods);
 }
 
-void Guard(server::Node* node, std::vector<StreamMethod>* methods) {
+void Guard(node::Node* node, std::vector<StreamMethod>* methods) {
   GuardEach(node, methods);
 }
 

@@ -13,7 +13,7 @@ namespace strata::rpc {
 // (await_token.h), and the caller must have the method's Permission.
 // A method without one in rpc/api/method_table.h refuses every call, even while
 // auth is off. `node` outlives the methods.
-void Guard(server::Node* node, std::vector<UnaryMethod>* methods);
-void Guard(server::Node* node, std::vector<StreamMethod>* methods);
+void Guard(node::Node* node, std::vector<UnaryMethod>* methods);
+void Guard(node::Node* node, std::vector<StreamMethod>* methods);
 
 }  // namespace strata::rpc

@@ -110,7 +110,7 @@ class FirstEventSink : public StreamSink {
  public:
   explicit FirstEventSink(std::string user) : user_(std::move(user)) {}
 
-  server::Credentials credentials() const override {
+  node::Credentials credentials() const override {
     return {.certificate_name = user_};
   }
   bool Writable() const override { return true; }

@@ -8,7 +8,7 @@
 
 namespace strata::rpc {
 
-void Login::Start(server::Node* node, Loop* loop,
+void Login::Start(node::Node* node, Loop* loop,
                   const etcdserverpb::AuthenticateRequest& request,
                   Reply reply) {
   auto login = std::make_shared<Login>(node, loop, request.name(),
@@ -20,7 +20,7 @@ void Login::Start(server::Node* node, Loop* loop,
   });
 }
 
-Login::Login(server::Node* node, Loop* loop, std::string name,
+Login::Login(node::Node* node, Loop* loop, std::string name,
              std::string password, Reply reply)
     : node_(node),
       loop_(loop),
@@ -49,13 +49,13 @@ void Login::Checked(const StatusOr<bool>& right) {
   authenticate->set_name(name_);
   authenticate->set_simple_token(node_->auth()->tokens()->NewSecret());
   node_->Propose(&request_, [self = shared_from_this()](
-                                const StatusOr<server::ApplyResult>& result) {
+                                const StatusOr<node::ApplyResult>& result) {
     if (!result.ok()) return self->reply_(result.status());
-    self->Logged(std::get<server::AuthResult>(*result));
+    self->Logged(std::get<node::AuthResult>(*result));
   });
 }
 
-void Login::Logged(const server::AuthResult& result) {
+void Login::Logged(const node::AuthResult& result) {
   if (result.revision != checked_at_) return Check();
   const StatusOr<std::string> token = node_->auth()->tokens()->Issue(
       request_.authenticate().simple_token(), result.entry,

@@ -20,18 +20,18 @@ class Login : public std::enable_shared_from_this<Login> {
  public:
   // `loop` continues after the password check. The threads that check passwords
   // have low priority, so no other work may wait for them.
-  static void Start(server::Node* node, Loop* loop,
+  static void Start(node::Node* node, Loop* loop,
                     const etcdserverpb::AuthenticateRequest& request,
                     Reply reply);
-  Login(server::Node* node, Loop* loop, std::string name, std::string password,
+  Login(node::Node* node, Loop* loop, std::string name, std::string password,
         Reply reply);
 
  private:
   void Check();
   void Checked(const StatusOr<bool>& right);
-  void Logged(const server::AuthResult& result);
+  void Logged(const node::AuthResult& result);
 
-  server::Node* const node_;
+  node::Node* const node_;
   Loop* const loop_;
   const std::string name_;
   const std::string password_;

@@ -32,13 +32,13 @@ Admitter::Admitter(const GateOptions& options)
       delayed_(options.clock) {}
 
 Admitted Admitter::Start(const CallKind* kind,
-                         const server::Credentials& credentials) {
+                         const node::Credentials& credentials) {
   const Time now = options_.clock->Now();
   return Start(kind, credentials, identifier_.Identify(credentials, now), now);
 }
 
 Admitted Admitter::Start(const CallKind* kind,
-                         const server::Credentials& credentials,
+                         const node::Credentials& credentials,
                          Identity identity, Time now) const {
   Admitted call = {.kind = kind, .identity = std::move(identity), .began = now};
   if (options_.audit != nullptr) {
@@ -48,7 +48,7 @@ Admitted Admitter::Start(const CallKind* kind,
   return call;
 }
 
-void Admitter::Confirm(const server::Credentials& credentials,
+void Admitter::Confirm(const node::Credentials& credentials,
                        Identity* identity) {
   if (!identity->provisional) return;
   *identity = identifier_.Identify(credentials, options_.clock->Now());
@@ -68,17 +68,17 @@ uint64_t Admitter::MaxRecentBytes(Time now) {
 }
 
 void Admitter::Weigh(Effect effect, Admitted* call) {
-  server::Charge& charge = call->charge;
+  node::Charge& charge = call->charge;
   charge.weight = 1;
   if (effect == Effect::kWrite || call->kind->info.Has(kProposes)) {
-    charge.queue = server::Queue::kWrites;
+    charge.queue = node::Queue::kWrites;
     charge.weight = std::clamp(charge.bytes, kLeastWriteWeight,
                                limits::kMaxPendingProposalBytes / 4);
     charge.max_recent_bytes = MaxRecentBytes(call->began);
   }
   const auto queue = static_cast<size_t>(charge.queue);
   const uint64_t delayed =
-      charge.queue == server::Queue::kReads ? delayed_.size() : 0;
+      charge.queue == node::Queue::kReads ? delayed_.size() : 0;
   const uint64_t used =
       std::min(kCapacities[queue], weights_[queue].load(kUnordered) + delayed);
   charge.max_weight = kShare * (kCapacities[queue] - used);
@@ -91,11 +91,11 @@ std::optional<Status> Admitter::Admit(std::string_view request, bool waits,
   const Effect effect = kind.EffectOf(request);
   const bool auth = options_.node->auth()->store().enabled();
   if (call->record != nullptr) call->record->SetRequest(request, effect, auth);
-  server::Charge& charge = call->charge;
+  node::Charge& charge = call->charge;
   charge.bytes = request.size();
-  charge.lane = effect == Effect::kWrite ? server::Lane::kWrite
-                : kind.Lists(request)    ? server::Lane::kList
-                                         : server::Lane::kGet;
+  charge.lane = effect == Effect::kWrite ? node::Lane::kWrite
+                : kind.Lists(request)    ? node::Lane::kList
+                                         : node::Lane::kGet;
   charge.grants_lease = kind.info.Has(kGrantsLease);
   charge.vital = kind.info.Has(kVital);
   // While auth is off, everyone is root, and may do what only root would. The
@@ -105,13 +105,13 @@ std::optional<Status> Admitter::Admit(std::string_view request, bool waits,
                   (!auth && effect == Effect::kAdmin);
   if (waits) Weigh(effect, call);
 
-  const server::Verdict verdict = identity.account->Begin(charge, call->began);
+  const node::Verdict verdict = identity.account->Begin(charge, call->began);
   if (verdict.delay) return std::nullopt;
   return Apply(verdict, call);
 }
 
 void Admitter::Delay(const Admitted& call,
-                     const server::Credentials& credentials,
+                     const node::Credentials& credentials,
                      std::function<void(const Decision&)> decided) {
   delayed_.Add({.account = call.identity.account.get(),
                 .charge = call.charge,
@@ -127,10 +127,10 @@ Status Admitter::Conclude(const Decision& decision, Admitted* call) {
   return Status(Code::kCanceled, "context canceled");
 }
 
-Status Admitter::Apply(const server::Verdict& verdict, Admitted* call) {
-  server::Charge& charge = call->charge;
+Status Admitter::Apply(const node::Verdict& verdict, Admitted* call) {
+  node::Charge& charge = call->charge;
   if (call->record != nullptr) call->record->SetVerdict(verdict);
-  const bool overload = verdict.exceeds == server::kOverload;
+  const bool overload = verdict.exceeds == node::kOverload;
   if (verdict.warn) {
     options_.logger->Warn(
         overload          ? "overloaded; refusing requests of a heavy caller"
@@ -158,7 +158,7 @@ Status Admitter::Apply(const server::Verdict& verdict, Admitted* call) {
 // A user's lease got its owner when the grant was applied.
 void Admitter::NoteLease(std::string_view response,
                          const Identity& owner) const {
-  server::CallerLedger* const ledger = options_.node->callers();
+  node::CallerLedger* const ledger = options_.node->callers();
   wire::Reader reader(response);
   for (wire::Field field; reader.Next(&field);) {
     if (field.number != etcdserverpb::LeaseGrantResponse::kIDFieldNumber) {
@@ -173,18 +173,18 @@ void Admitter::NoteLease(std::string_view response,
 
 void Admitter::Finish(const Status& result, std::string_view response,
                       Admitted* call) {
-  const server::Charge& charge = call->charge;
+  const node::Charge& charge = call->charge;
   if (charge.grants_lease && result.ok()) NoteLease(response, call->identity);
   if (charge.weight > 0) {
     weights_[static_cast<size_t>(charge.queue)].fetch_sub(charge.weight,
                                                           kUnordered);
-    server::CallerAccount& account = *call->identity.account;
+    node::CallerAccount& account = *call->identity.account;
     const Duration took = options_.clock->Now() - call->began;
     account.AddRead(charge, response.size(), call->began + took);
     account.End(charge, took);
     account.AddSent(response.size());
-    if (charge.lane == server::Lane::kWrite && slow_log_->IsSlow(took) &&
-        !account.name().starts_with(server::kUserCaller)) {
+    if (charge.lane == node::Lane::kWrite && slow_log_->IsSlow(took) &&
+        !account.name().starts_with(node::kUserCaller)) {
       slow_log_->CallerWaited(took, call->kind->name, account.name());
     }
   }

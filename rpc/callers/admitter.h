@@ -23,7 +23,7 @@ struct Admitted {
   const CallKind* kind = nullptr;
   Identity identity = {};
   Time began = {};
-  server::Charge charge = {};
+  node::Charge charge = {};
   // Null without an audit log. Shared because a Reply must be copyable.
   std::shared_ptr<AuditRecord> record = nullptr;
 };
@@ -53,11 +53,11 @@ class Admitter {
   }
 
   // Identifies the caller, unless a stream has done that before.
-  Admitted Start(const CallKind* kind, const server::Credentials& credentials);
-  Admitted Start(const CallKind* kind, const server::Credentials& credentials,
+  Admitted Start(const CallKind* kind, const node::Credentials& credentials);
+  Admitted Start(const CallKind* kind, const node::Credentials& credentials,
                  Identity identity, Time now) const;
   // Replaces a provisional identity, if the token has become known.
-  void Confirm(const server::Credentials& credentials, Identity* identity);
+  void Confirm(const node::Credentials& credentials, Identity* identity);
 
   // Charges `request`, and returns the error if it is refused. If it `waits`,
   // it counts toward overload until Finish. Returns nothing if a rate delays
@@ -66,8 +66,8 @@ class Admitter {
                               Admitted* call);
   // Calls `decided` once, on any thread, possibly before it returns. That must
   // keep the credentials valid, and pass its argument to Conclude.
-  using Decision = std::optional<server::Verdict>;
-  void Delay(const Admitted& call, const server::Credentials& credentials,
+  using Decision = std::optional<node::Verdict>;
+  void Delay(const Admitted& call, const node::Credentials& credentials,
              std::function<void(const Decision&)> decided);
   Status Conclude(const Decision& decision, Admitted* call);
   void StopDelaying() { delayed_.Release(); }
@@ -75,17 +75,17 @@ class Admitter {
   void Finish(const Status& result, std::string_view response, Admitted* call);
 
  private:
-  Status Apply(const server::Verdict& verdict, Admitted* call);
+  Status Apply(const node::Verdict& verdict, Admitted* call);
   void Weigh(Effect effect, Admitted* call);
   uint64_t MaxRecentBytes(Time now);
   void NoteLease(std::string_view response, const Identity& owner) const;
 
   const GateOptions options_;
-  server::SlowLog* const slow_log_;
+  node::SlowLog* const slow_log_;
   std::deque<CallKind> kinds_;
   CallerIdentifier identifier_;
   RateQueue delayed_;
-  std::array<std::atomic<uint64_t>, 2> weights_ = {};  // by server::Queue
+  std::array<std::atomic<uint64_t>, 2> weights_ = {};  // by node::Queue
   // Reading the size of the memtable takes a lock, so the result is cached.
   std::atomic<uint64_t> max_recent_bytes_ = UINT64_MAX;
   std::atomic<Time> recompute_at_ = Time::min();

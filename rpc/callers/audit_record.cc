@@ -171,7 +171,7 @@ void AuditRecord::Describe(std::string_view request) {
 
 void AuditRecord::DescribeHandCoded(std::string_view request) {
   if (kind_->info.Has(kIsLimitChange)) {
-    const auto change = server::LimitChange::Decode(request);
+    const auto change = node::LimitChange::Decode(request);
     if (!change.ok()) return;
     if (change->remove_all) AddRaw("remove_all", "true");
     AddLimits("remove", change->remove);
@@ -187,7 +187,7 @@ void AuditRecord::DescribeHandCoded(std::string_view request) {
 // Without an ID it only asks for the member's state. The list of members is
 // left out, because a URL may have a password.
 void AuditRecord::DescribeRecovery(std::string_view request) {
-  const auto order = server::rejoin::DecodeRecoverRequest(request);
+  const auto order = node::rejoin::DecodeRecoverRequest(request);
   if (!order.ok()) return;
   if (!order->user.empty()) AddRequestField("user", order->user);
   if (order->id.empty()) return AddRaw("dry_run", "true");
@@ -247,8 +247,8 @@ void AuditRecord::AddOwnValue(const wire::FieldInfo& field,
 }
 
 void AuditRecord::AddLimits(std::string_view name,
-                            const server::Limits& limits) {
-  if (limits == server::Limits()) return;
+                            const node::Limits& limits) {
+  if (limits == node::Limits()) return;
   using Numbers = std::initializer_list<std::pair<const char*, uint64_t>>;
   const auto add = [this](const char* kind, const std::string& of,
                           bool report_only, Numbers numbers) {
@@ -363,7 +363,7 @@ void AuditRecord::AddLease(LeaseId id) {
   std::string owner = ledger_->OwnerOf(id);
   if (owner.empty()) return;
   AddRequestField("lease_owner", owner);
-  if (!owner.starts_with(server::kUserCaller)) return;
+  if (!owner.starts_with(node::kUserCaller)) return;
   several_owners_ |= !lease_owner_.empty() && lease_owner_ != owner;
   lease_owner_ = std::move(owner);
 }
@@ -384,7 +384,7 @@ void AuditRecord::Finish(std::string_view caller, const Status& result,
   std::string line = "\"caller\":";
   AppendText(verified_user_.empty()
                  ? std::string(caller)
-                 : std::string(server::kUserCaller) + verified_user_,
+                 : std::string(node::kUserCaller) + verified_user_,
              &line);
   AppendTextField("address", credentials_.peer, &line);
   AppendTextField("call", kind_->name, &line);

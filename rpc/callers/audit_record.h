@@ -26,23 +26,23 @@ class AuditRecord {
  public:
   // All outlive this object, and what the credentials refer to lasts until
   // Finish.
-  AuditRecord(AuditLog* log, const server::CallerLedger* ledger,
-              const CallKind* kind, const server::Credentials& credentials)
+  AuditRecord(AuditLog* log, const node::CallerLedger* ledger,
+              const CallKind* kind, const node::Credentials& credentials)
       : log_(log),
         ledger_(ledger),
         kind_(kind),
         credentials_(credentials),
         effect_(kind->info.effect) {}
 
-  const server::Credentials& credentials() const { return credentials_; }
+  const node::Credentials& credentials() const { return credentials_; }
 
   // Call before the request is served, while its leases still have their
   // owners. `by_user`: the caller is, or may turn out to be, a user.
   void SetRequest(std::string_view request, Effect effect, bool by_user);
   // For a call that has no message.
   void AddRequestField(std::string_view name, std::string_view bytes);
-  void SetVerdict(const server::Verdict& verdict) { verdict_ = verdict; }
-  // See server::Credentials. That user replaces the caller.
+  void SetVerdict(const node::Verdict& verdict) { verdict_ = verdict; }
+  // See node::Credentials. That user replaces the caller.
   std::string* verified_user() { return &verified_user_; }
 
   // Adds the line to the log, if its level asks for it.
@@ -56,7 +56,7 @@ class AuditRecord {
   void DescribeRecovery(std::string_view request);
   void AddOwnFields(wire::Schema schema, std::string_view bytes);
   void AddOwnValue(const wire::FieldInfo& field, const wire::Field& value);
-  void AddLimits(std::string_view name, const server::Limits& limits);
+  void AddLimits(std::string_view name, const node::Limits& limits);
   void AddFields(const google::protobuf::Message& message);
   void AddValue(const google::protobuf::Message& message,
                 const google::protobuf::FieldDescriptor* field, int index);
@@ -66,11 +66,11 @@ class AuditRecord {
   bool UsesForeignLease(std::string_view caller) const;
 
   AuditLog* const log_;
-  const server::CallerLedger* const ledger_;
+  const node::CallerLedger* const ledger_;
   const CallKind* const kind_;
-  const server::Credentials credentials_;
+  const node::Credentials credentials_;
   Effect effect_;
-  server::Verdict verdict_;
+  node::Verdict verdict_;
   std::string verified_user_;
   std::string undescribed_;  // the request, if it is unlikely to be logged
   std::string fields_;       // of the request, as JSON

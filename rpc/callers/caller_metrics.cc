@@ -42,10 +42,10 @@ Families::Labels LabelOf(std::string_view caller) {
 }
 
 void AddHeld(const char* name, const char* help,
-             uint64_t server::CallerUsage::*held,
-             const std::vector<server::CallerUsage>& callers, Families* out) {
+             uint64_t node::CallerUsage::*held,
+             const std::vector<node::CallerUsage>& callers, Families* out) {
   out->Family(name, help, MetricType::kGauge);
-  for (const server::CallerUsage& usage : callers) {
+  for (const node::CallerUsage& usage : callers) {
     out->Sample(static_cast<double>(usage.*held), LabelOf(usage.caller));
   }
 }
@@ -53,7 +53,7 @@ void AddHeld(const char* name, const char* help,
 }  // namespace
 
 CallerMetrics::Counters CallerMetrics::CountersOf(
-    const server::CallerUsage& usage) {
+    const node::CallerUsage& usage) {
   return {static_cast<double>(usage.requests),
           static_cast<double>(usage.received_bytes),
           static_cast<double>(usage.written_bytes),
@@ -64,7 +64,7 @@ CallerMetrics::Counters CallerMetrics::CountersOf(
           static_cast<double>(usage.delayed)};
 }
 
-void CallerMetrics::UpdateOthers(const std::vector<server::CallerUsage>& all,
+void CallerMetrics::UpdateOthers(const std::vector<node::CallerUsage>& all,
                                  size_t listed) {
   std::map<std::string, Counters> callers;
   Counters sum = {};
@@ -93,32 +93,32 @@ void CallerMetrics::UpdateOthers(const std::vector<server::CallerUsage>& all,
 
 std::string CallerMetrics::Text() {
   const MutexLock lock(&mutex_);
-  std::vector<server::CallerUsage> callers = ledger_->Usage(SIZE_MAX);
+  std::vector<node::CallerUsage> callers = ledger_->Usage(SIZE_MAX);
   const bool has_others =
-      !callers.empty() && callers.back().caller == server::kOtherCallers;
+      !callers.empty() && callers.back().caller == node::kOtherCallers;
   const size_t listed =
       std::min(kListedCallers, callers.size() - (has_others ? 1 : 0));
   UpdateOthers(callers, listed);
-  server::CallerUsage others = {.caller = std::string(server::kOtherCallers)};
+  node::CallerUsage others = {.caller = std::string(node::kOtherCallers)};
   for (; callers.size() > listed; callers.pop_back()) {
-    server::AddUsage(callers.back(), &others);
+    node::AddUsage(callers.back(), &others);
   }
 
   Families out;
   for (size_t i = 0; i < others_.size(); ++i) {
     out.Family(kCallerCounters[i].name, kCallerCounters[i].help,
                MetricType::kCounter);
-    for (const server::CallerUsage& usage : callers) {
+    for (const node::CallerUsage& usage : callers) {
       out.Sample(CountersOf(usage)[i], LabelOf(usage.caller));
     }
     out.Sample(others_[i], LabelOf(others.caller));
   }
   callers.push_back(std::move(others));
   AddHeld("strata_caller_watchers", "A caller's watchers on this member.",
-          &server::CallerUsage::watchers, callers, &out);
+          &node::CallerUsage::watchers, callers, &out);
   AddHeld("strata_caller_leases",
           "Leases that this member knows to belong to a caller.",
-          &server::CallerUsage::leases, callers, &out);
+          &node::CallerUsage::leases, callers, &out);
   out.Counter("strata_audit_records_total", "Records written to the audit log.",
               audit_ == nullptr ? 0 : audit_->written());
   out.Counter("strata_audit_records_lost_total",

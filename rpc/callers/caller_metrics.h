@@ -23,7 +23,7 @@ class CallerMetrics {
   static constexpr size_t kListedCallers = 30;
 
   // Both outlive this object; `audit` may be null.
-  CallerMetrics(const server::CallerLedger* ledger, const AuditLog* audit)
+  CallerMetrics(const node::CallerLedger* ledger, const AuditLog* audit)
       : ledger_(ledger), audit_(audit) {}
 
   std::string Text();
@@ -31,12 +31,12 @@ class CallerMetrics {
  private:
   using Counters = std::array<double, 8>;
 
-  static Counters CountersOf(const server::CallerUsage& usage);
+  static Counters CountersOf(const node::CallerUsage& usage);
   // `all` has every caller. The first `listed` are not among the others.
-  void UpdateOthers(const std::vector<server::CallerUsage>& all, size_t listed)
+  void UpdateOthers(const std::vector<node::CallerUsage>& all, size_t listed)
       REQUIRES(mutex_);
 
-  const server::CallerLedger* const ledger_;
+  const node::CallerLedger* const ledger_;
   const AuditLog* const audit_;
 
   // As of the last scrape.

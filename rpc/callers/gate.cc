@@ -56,7 +56,7 @@ class MeteredMethod : public std::enable_shared_from_this<MeteredMethod> {
     }
   }
 
-  void Call(const server::Credentials& given, std::string_view request,
+  void Call(const node::Credentials& given, std::string_view request,
             google::protobuf::Arena* arena, Reply reply) const {
     MeteredReply metered = {admitter_, admitter_->Start(kind_, given),
                             std::move(reply)};
@@ -76,7 +76,7 @@ class MeteredMethod : public std::enable_shared_from_this<MeteredMethod> {
   }
 
  private:
-  void Serve(const Status& admitted, server::Credentials credentials,
+  void Serve(const Status& admitted, node::Credentials credentials,
              std::string_view request, google::protobuf::Arena* arena,
              MeteredReply&& metered) const {
     if (!admitted.ok()) {
@@ -145,7 +145,7 @@ HttpRoute CallerGate::Wrap(HttpRoute route) {
 }
 
 void CallerGate::Refused(std::string_view path,
-                         const server::Credentials& credentials,
+                         const node::Credentials& credentials,
                          const Status& why) {
   if (admitter_->options().audit == nullptr) return;
   const CallKind kind = CallKind::Of(path);

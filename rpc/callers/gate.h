@@ -21,7 +21,7 @@ class Admitter;      // rpc/callers/admitter.h
 
 struct GateOptions {
   // All outlive the calls.
-  server::Node* node = nullptr;
+  node::Node* node = nullptr;
   Loop* clock = nullptr;  // runs delayed calls, and no timer after the gate
   Logger* logger = Logger::Null();
   AuditLog* audit = nullptr;         // null: none
@@ -46,7 +46,7 @@ class CallerGate {
   HttpRoute Wrap(HttpRoute route);
 
   // Audits a call of the method `path` that its transport has refused.
-  void Refused(std::string_view path, const server::Credentials& credentials,
+  void Refused(std::string_view path, const node::Credentials& credentials,
                const Status& why);
   // Serves the delayed calls, and delays no more. Call before the servers stop.
   void StopDelaying();

@@ -45,7 +45,7 @@ Request ForLease(int64_t id) {
 
 class WatchSink : public StreamSink {
  public:
-  server::Credentials credentials() const override { return {.peer = "w:1"}; }
+  node::Credentials credentials() const override { return {.peer = "w:1"}; }
   bool Writable() const override { return true; }
   void Write(StreamMessage) override {}
   void ReadMore() override {}
@@ -123,7 +123,7 @@ class GateTest : public testing::Test {
   void Stall() {
     methods_ = member_.services()->Methods();
     for (UnaryMethod& method : methods_) {
-      method.call = [this](const server::Credentials& credentials,
+      method.call = [this](const node::Credentials& credentials,
                            std::string_view, google::protobuf::Arena*,
                            Reply reply) {
         waiting_[std::string(credentials.caller)].push_back(std::move(reply));
@@ -135,7 +135,7 @@ class GateTest : public testing::Test {
   // Returns how many of the calls are not refused yet. `peer` is static.
   size_t Flood(const char* peer, const std::string& path, size_t count,
                const std::string& request = "x",
-               server::Credentials credentials = {}) {
+               node::Credentials credentials = {}) {
     credentials.peer = peer;
     const auto method = std::ranges::find(methods_, path, &UnaryMethod::path);
     const size_t before = refusals_;
@@ -155,7 +155,7 @@ class GateTest : public testing::Test {
     }
   }
 
-  server::CallerUsage UsageOf(const std::string& caller) {
+  node::CallerUsage UsageOf(const std::string& caller) {
     for (const auto& usage : ledger()->Usage(SIZE_MAX)) {
       if (usage.caller == caller) return usage;
     }
@@ -167,7 +167,7 @@ class GateTest : public testing::Test {
     return *ReadFile(&env_, "/logs/audit", 1 << 30);
   }
 
-  server::CallerLedger* ledger() { return member_.node()->callers(); }
+  node::CallerLedger* ledger() { return member_.node()->callers(); }
 
   google::protobuf::Arena arena_;
   SimWorld world_;
@@ -202,7 +202,7 @@ TEST_F(GateTest, TheHeaviestIsRefusedFirstAndVitalCallsPass) {
     EXPECT_EQ(Flood("heavy:1", path, 5), 5u) << path;
   }
   EXPECT_EQ(Flood("heavy:1", kRevoke, 1000),
-            server::CallerAccount::kVitalCalls - 15);
+            node::CallerAccount::kVitalCalls - 15);
   ReplyToAll("host:heavy");
   EXPECT_EQ(Flood("heavy:1", kPut, 1000), 1000u);
   const std::string log = CloseAudit();
@@ -233,7 +233,7 @@ TEST_F(GateTest, ALimitRefusesOnlyItsCallerAndNeverRoot) {
   LogIn("root");
   EXPECT_TRUE(Call("bob", kPut, PutOf("k")).ok());
   EXPECT_TRUE(Call("ann", kRevoke, ForLease<pb::LeaseRevokeRequest>(7)).ok());
-  const server::CallerUsage ann = UsageOf("user:ann");
+  const node::CallerUsage ann = UsageOf("user:ann");
   EXPECT_EQ(ann.requests, 6u);
   EXPECT_EQ(ann.refused, 2u);
   EXPECT_EQ(ann.address, "h");
@@ -283,7 +283,7 @@ TEST_F(GateTest, AWaitEndsWithItsClientItsLimitOrTheMember) {
   Start();
   Stall();
   ledger()->SetLimits({{"*", {.requests_per_second = 1}}});
-  server::CallBudget gone(nullptr);
+  node::CallBudget gone(nullptr);
   Flood("a:1", kPut, 10, "x", {.budget = &gone});
   for (const char* peer : {"a:1", "b:1"}) Flood(peer, kPut, 10);
   gone.Cancel();
@@ -394,17 +394,17 @@ TEST_F(GateTest, TheUseOfAnotherUsersLeaseIsAlwaysAudited) {
 
 TEST_F(GateTest, AChangeOfLimitsIsAuditedAndNeverLimited) {
   Start();
-  const auto serve = [](const server::Credentials&, std::string_view,
+  const auto serve = [](const node::Credentials&, std::string_view,
                         google::protobuf::Arena*,
                         const Reply& reply) { reply(std::string()); };
   methods_ = gate_->Wrap(std::vector<UnaryMethod>{
-      {.path = server::kSetLimitsMethod, .call = serve}});
+      {.path = node::kSetLimitsMethod, .call = serve}});
   ledger()->SetLimits({{"*", {.requests_per_second = 1}}});
-  const server::LimitChange change = {
+  const node::LimitChange change = {
       .remove = {.prefixes = {{"/a/", {}}}},
       .set = {.prefixes = {{"/b/", {.keys = 5}}},
               .callers = {{"user:a", {.leases = 2, .report_only = true}}}}};
-  EXPECT_EQ(Flood("h:1", server::kSetLimitsMethod, 3, change.Encode()), 3u);
+  EXPECT_EQ(Flood("h:1", node::kSetLimitsMethod, 3, change.Encode()), 3u);
   const std::string log = CloseAudit();
   EXPECT_HAS(log, R"("request":{"remove":[{"prefix":"/a/"}],"set":[)"
                   R"({"prefix":"/b/","keys":5},)"

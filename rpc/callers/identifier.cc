@@ -8,7 +8,7 @@ namespace {
 
 // A slot keeps its account in the ledger.
 constexpr size_t kSlots = 1021;  // a prime
-static_assert(kSlots < server::CallerLedger::kMaxCallers / 4);
+static_assert(kSlots < node::CallerLedger::kMaxCallers / 4);
 
 size_t SlotOf(std::string_view token, std::string_view certificate,
               std::string_view host) {
@@ -22,11 +22,11 @@ size_t SlotOf(std::string_view token, std::string_view certificate,
 
 }  // namespace
 
-CallerIdentifier::CallerIdentifier(const server::Auth* auth,
-                                   server::CallerLedger* ledger)
+CallerIdentifier::CallerIdentifier(const node::Auth* auth,
+                                   node::CallerLedger* ledger)
     : auth_(auth), ledger_(ledger), slots_(kSlots) {}
 
-Identity CallerIdentifier::Identify(const server::Credentials& credentials,
+Identity CallerIdentifier::Identify(const node::Credentials& credentials,
                                     Time now) {
   const std::string_view host =
       credentials.peer.substr(0, credentials.peer.rfind(':'));
@@ -56,22 +56,22 @@ Identity CallerIdentifier::Identify(const server::Credentials& credentials,
   return identity;
 }
 
-Identity CallerIdentifier::LookUp(const server::Credentials& credentials,
+Identity CallerIdentifier::LookUp(const node::Credentials& credentials,
                                   std::string_view host) const {
-  const StatusOr<server::Caller> caller = auth_->Identify(credentials);
+  const StatusOr<node::Caller> caller = auth_->Identify(credentials);
   Identity identity = {.provisional = !caller.ok()};
   std::string name;
   if (caller.ok() && !caller->user.empty()) {
-    name.append(server::kUserCaller).append(caller->user);
+    name.append(node::kUserCaller).append(caller->user);
     // The user's present roles, however old its token is.
-    const server::Access access =
+    const node::Access access =
         auth_->store().AccessOf({.user = caller->user, .revision = UINT64_MAX});
     identity.is_root = access.limited() && access.CheckRoot().ok();
   } else if (!credentials.peer_certificate.empty()) {
-    name.append(server::kCertificateCaller)
+    name.append(node::kCertificateCaller)
         .append(credentials.peer_certificate);
   } else {
-    name.append(server::kHostCaller).append(host);
+    name.append(node::kHostCaller).append(host);
   }
   identity.account = ledger_->AccountOf(name);
   identity.account->SetAddress(host);

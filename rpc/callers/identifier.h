@@ -15,7 +15,7 @@
 namespace strata::rpc {
 
 struct Identity {
-  std::shared_ptr<server::CallerAccount> account = nullptr;
+  std::shared_ptr<node::CallerAccount> account = nullptr;
   bool is_root = false;
   // The call has a token that this member does not know, perhaps not yet. It is
   // named as if it had none.
@@ -30,9 +30,9 @@ struct Identity {
 class CallerIdentifier {
  public:
   // Both outlive this object.
-  CallerIdentifier(const server::Auth* auth, server::CallerLedger* ledger);
+  CallerIdentifier(const node::Auth* auth, node::CallerLedger* ledger);
 
-  Identity Identify(const server::Credentials& credentials, Time now);
+  Identity Identify(const node::Credentials& credentials, Time now);
 
  private:
   struct Slot {
@@ -46,11 +46,11 @@ class CallerIdentifier {
     Identity identity GUARDED_BY(mutex);
   };
 
-  Identity LookUp(const server::Credentials& credentials,
+  Identity LookUp(const node::Credentials& credentials,
                   std::string_view host) const;
 
-  const server::Auth* const auth_;
-  server::CallerLedger* const ledger_;
+  const node::Auth* const auth_;
+  node::CallerLedger* const ledger_;
   std::vector<Slot> slots_;
 };
 

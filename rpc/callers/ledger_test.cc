@@ -9,7 +9,7 @@
 #include "rpc/callers/caller_metrics.h"
 #include "node/limits/callers/account.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using std::chrono::milliseconds;
@@ -163,4 +163,4 @@ TEST_F(LedgerTest, MetricsAreBoundedAndOthersNeverFall) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

@@ -16,7 +16,7 @@ namespace {
 // The audit log gets a line for each watcher and each renewal. Any other call
 // gets one line when it ends, and so does a stream that the server ends with an
 // error. After the end nothing uses the admitter, which the sink may outlive.
-class MeteredSink : public ForwardingSink, public server::WatcherMeter {
+class MeteredSink : public ForwardingSink, public node::WatcherMeter {
  public:
   MeteredSink(Admitter* admitter, const CallKind* kind,
               std::shared_ptr<StreamSink> sink)
@@ -30,8 +30,8 @@ class MeteredSink : public ForwardingSink, public server::WatcherMeter {
         first_account_(call_.identity.account),
         account_(first_account_.get()) {}
 
-  server::Credentials credentials() const override {
-    server::Credentials credentials = credentials_;
+  node::Credentials credentials() const override {
+    node::Credentials credentials = credentials_;
     credentials.caller = account_.load()->name();
     credentials.watchers = const_cast<MeteredSink*>(this);
     return credentials;
@@ -130,7 +130,7 @@ class MeteredSink : public ForwardingSink, public server::WatcherMeter {
 
   // Charges and audits one of many requests, whose result is `allowed` unless a
   // limit refuses it. These are watchers and renewals, which no rate delays.
-  Status Serve(std::string_view request, const server::Charge& charge,
+  Status Serve(std::string_view request, const node::Charge& charge,
                const Status& allowed) REQUIRES(mutex_) {
     if (call_.identity.provisional) Confirm();
     Admitted one = admitter_->Start(kind_, credentials_, call_.identity,
@@ -154,7 +154,7 @@ class MeteredSink : public ForwardingSink, public server::WatcherMeter {
   Admitter* const admitter_;
   const CallKind* const kind_;
   const bool has_many_requests_;
-  const server::Credentials credentials_;
+  const node::Credentials credentials_;
 
   Mutex mutex_;
   Admitted call_ GUARDED_BY(mutex_);
@@ -165,8 +165,8 @@ class MeteredSink : public ForwardingSink, public server::WatcherMeter {
 
   // Sending takes no lock. The account changes at most once, and the first one
   // is kept for a sender that still uses it.
-  const std::shared_ptr<server::CallerAccount> first_account_;
-  std::atomic<server::CallerAccount*> account_;
+  const std::shared_ptr<node::CallerAccount> first_account_;
+  std::atomic<node::CallerAccount*> account_;
 };
 
 // For a call with many requests.

@@ -24,7 +24,7 @@ void RateQueue::Add(Request request) {
 }
 
 bool RateQueue::TryToQueue(Request* request) {
-  const server::CallerAccount* const account = request->account;
+  const node::CallerAccount* const account = request->account;
   Caller& caller = callers_[account];
   if (caller.size + size_ >= kMaxRequests ||
       caller.bytes + bytes_ >= kMaxBytes) {
@@ -46,7 +46,7 @@ bool RateQueue::TryToQueue(Request* request) {
 }
 
 void RateQueue::WakeAfter(Duration delay,
-                          const server::CallerAccount* account) {
+                          const node::CallerAccount* account) {
   const Time at = loop_->Now() + delay;
   Time& wake_at = callers_.at(account).wake_at;
   if (wake_at <= at) return;
@@ -54,7 +54,7 @@ void RateQueue::WakeAfter(Duration delay,
   loop_->After(delay, [this, account, at] { Wake(account, at); });
 }
 
-void RateQueue::Wake(const server::CallerAccount* account, Time at) {
+void RateQueue::Wake(const node::CallerAccount* account, Time at) {
   const MutexLock running(&running_);
   Callbacks decided;
   {
@@ -85,7 +85,7 @@ Duration RateQueue::Advance(Caller* caller, Callbacks* decided) {
     const Time until = line->begin()->first;
     Request& request = line->begin()->second;
     request.charge.exempt = released_;
-    std::optional<server::Verdict> verdict;
+    std::optional<node::Verdict> verdict;
     if (request.budget != nullptr && request.budget->cancelled()) {
       request.account->Withdraw();
     } else {

@@ -29,13 +29,13 @@ class RateQueue {
   static constexpr uint64_t kMaxBytes = 32 << 20;
 
   struct Request {
-    server::CallerAccount* account = nullptr;
-    server::Charge charge = {};
+    node::CallerAccount* account = nullptr;
+    node::Charge charge = {};
     Duration timeout = Duration::max();          // the client's
-    const server::CallBudget* budget = nullptr;  // says if the client has gone
+    const node::CallBudget* budget = nullptr;  // says if the client has gone
     // Gets the final verdict, or nothing if the client has gone. Called once,
     // on any thread. The pointers above are valid until then.
-    std::function<void(const std::optional<server::Verdict>&)> done = nullptr;
+    std::function<void(const std::optional<node::Verdict>&)> done = nullptr;
   };
 
   // No timer of `loop` may run after this object is destroyed.
@@ -52,7 +52,7 @@ class RateQueue {
  private:
   using Line = std::multimap<Time, Request>;  // by the end of the wait
   struct Caller {
-    std::array<Line, server::kLanes> lanes;
+    std::array<Line, node::kLanes> lanes;
     uint64_t size = 0;
     uint64_t bytes = 0;
     Time wake_at = Time::max();
@@ -60,9 +60,9 @@ class RateQueue {
   using Callbacks = std::vector<std::function<void()>>;
 
   bool TryToQueue(Request* request) REQUIRES(mutex_);
-  void WakeAfter(Duration delay, const server::CallerAccount* account)
+  void WakeAfter(Duration delay, const node::CallerAccount* account)
       REQUIRES(mutex_);
-  void Wake(const server::CallerAccount* account, Time at);
+  void Wake(const node::CallerAccount* account, Time at);
   // Removes the requests that can be decided, and returns when to try again.
   Duration Advance(Caller* caller, Callbacks* decided) REQUIRES(mutex_);
 
@@ -72,7 +72,7 @@ class RateQueue {
   // Held while callbacks run, so that Release waits for them. Before mutex_.
   Mutex running_;
   Mutex mutex_;
-  std::map<const server::CallerAccount*, Caller> callers_ GUARDED_BY(mutex_);
+  std::map<const node::CallerAccount*, Caller> callers_ GUARDED_BY(mutex_);
   uint64_t bytes_ GUARDED_BY(mutex_) = 0;
   bool released_ GUARDED_BY(mutex_) = false;
 };

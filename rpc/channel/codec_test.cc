@@ -29,7 +29,7 @@ TEST(CodecTest, ARangeSaysAllThatWasAsked) {
                    .min_create_revision = Revision(7),
                    .max_create_revision = Revision(8)},
       /*serializable=*/true)));
-  EXPECT_EQ(server::MessageText(read),
+  EXPECT_EQ(node::MessageText(read),
             "key: \"a\" range_end: \"\\000\" limit: 3 revision: 4 sort_order: "
             "DESCEND sort_target: VALUE serializable: true keys_only: true "
             "count_only: true min_mod_revision: 5 max_mod_revision: 6 "
@@ -61,7 +61,7 @@ TEST(CodecTest, ATransactionSaysAllThatWasAsked) {
   etcdserverpb::TxnRequest read;
   ASSERT_TRUE(read.ParseFromString(Encode(txn, /*serializable=*/false)));
   EXPECT_EQ(
-      server::MessageText(read),
+      node::MessageText(read),
       "compare { result: NOT_EQUAL target: LEASE key: \"a\" lease: -1 "
       "range_end: \"b\" } compare { target: VALUE key: \"c\" value: \"\" } "
       "success { request_put { key: \"a\" value: \"1\" lease: 7 prev_kv: true "

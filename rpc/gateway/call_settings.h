@@ -23,7 +23,7 @@ struct CallSettings {
 
   // A client certificate does not identify a user here: it may be a
   // proxy's.
-  server::Credentials credentials() const {
+  node::Credentials credentials() const {
     return {.token = token,
             .timeout = timeout.value_or(Duration::max()),
             .peer = peer,

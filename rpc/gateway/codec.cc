@@ -42,12 +42,12 @@ Codec::Codec(std::string_view method, Level level)
 
 StatusOr<std::string> Codec::Decode(
     std::string_view text,
-    const std::shared_ptr<server::ConnectionBudget>& account) const {
+    const std::shared_ptr<node::ConnectionBudget>& account) const {
   if (text.empty()) return std::string();
-  server::CallBudget budget(account);
+  node::CallBudget budget(account);
   const uint64_t bytes = MemoryForElements(text);
   if (bytes > kUnchargedElementBytes && !budget.Reserve(bytes).ok())
-    return server::OutOfMemoryError();
+    return node::OutOfMemoryError();
   const JsonRules rules = {.protojson = protojson_, .text = text};
   ASSIGN_OR_RETURN(const JsonValue value, ParseJson(text));
   const std::unique_ptr<google::protobuf::Message> request(request_->New());

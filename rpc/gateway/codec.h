@@ -24,7 +24,7 @@ class Codec {
   // may be null. Returns ResourceExhausted if that fails.
   StatusOr<std::string> Decode(
       std::string_view text,
-      const std::shared_ptr<server::ConnectionBudget>& account) const;
+      const std::shared_ptr<node::ConnectionBudget>& account) const;
   StatusOr<std::string> Encode(std::string_view response) const;
 
   // As the API declares the method. Strata may implement a unary method as a

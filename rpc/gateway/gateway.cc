@@ -28,7 +28,7 @@ constexpr uint64_t kMaxStreamBodyBytes = uint64_t{1} << 40;
 
 // A response exists as a message, as text in a buffer that has grown, and in
 // the transport's output. Field names and quotes add to each key-value.
-constexpr server::ResponseCost kJsonCost = {.per_byte = 4, .per_key = 256};
+constexpr node::ResponseCost kJsonCost = {.per_byte = 4, .per_key = 256};
 
 // JSON enlarges a request with base64, field names and quotes.
 uint64_t MaxBodyBytes(const GatewayOptions& options) {
@@ -62,7 +62,7 @@ class UnaryPlace : public std::enable_shared_from_this<UnaryPlace> {
   class Call;
   // Returns null if it has already replied.
   std::shared_ptr<Call> Serve(const HttpRequest& head, const std::string& body,
-                              std::shared_ptr<server::CallBudget> budget,
+                              std::shared_ptr<node::CallBudget> budget,
                               const HttpReply& reply) const;
   HttpResponse Answer(const StatusOr<std::string>& answer) const;
   void ReportTooLarge(const HttpRequest& head) const;
@@ -81,7 +81,7 @@ class UnaryPlace : public std::enable_shared_from_this<UnaryPlace> {
 class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
  public:
   Call(std::shared_ptr<const UnaryPlace> place, CallSettings settings,
-       std::string request, std::shared_ptr<server::CallBudget> budget,
+       std::string request, std::shared_ptr<node::CallBudget> budget,
        HttpReply reply)
       : place_(std::move(place)),
         settings_(std::move(settings)),
@@ -122,7 +122,7 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
       const Status refused = admit(settings_.Metadata(/*is_stream=*/false));
       if (!refused.ok()) return Done(refused);
     }
-    server::Credentials credentials = settings_.credentials();
+    node::Credentials credentials = settings_.credentials();
     credentials.budget = budget_.get();
     // It must not wait for a rate while it holds a permit that others need.
     if (place_->world_->semaphore != nullptr) credentials.timeout = {};
@@ -159,7 +159,7 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
   const CallSettings settings_;
   const std::string request_;
   // Shared with the exchange, which lasts until the response is sent.
-  const std::shared_ptr<server::CallBudget> budget_;
+  const std::shared_ptr<node::CallBudget> budget_;
   const HttpReply reply_;
   google::protobuf::Arena arena_;  // holds the request until the reply
   IoThread* home_ = nullptr;  // that received the request; constant after Start
@@ -170,7 +170,7 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
 
 std::shared_ptr<UnaryPlace::Call> UnaryPlace::Serve(
     const HttpRequest& head, const std::string& body,
-    std::shared_ptr<server::CallBudget> budget, const HttpReply& reply) const {
+    std::shared_ptr<node::CallBudget> budget, const HttpReply& reply) const {
   StatusOr<CallSettings> settings = ReadCallSettings(head);
   StatusOr<std::string> request =
       settings.ok() ? Read(head, body) : settings.status();
@@ -196,14 +196,14 @@ class UnaryExchange : public HttpHandler {
       : place_(std::move(place)),
         request_(std::move(request)),
         sink_(std::move(sink)),
-        budget_(std::make_shared<server::CallBudget>(request_.account,
+        budget_(std::make_shared<node::CallBudget>(request_.account,
                                                      kJsonCost)) {}
 
   bool OnBody(std::string_view bytes) override {
     if (!refused_.ok()) return true;
     refused_ = budget_->Reserve(body_.size() + bytes.size()).ok()
                    ? Status::Ok()
-                   : server::OutOfMemoryError();
+                   : node::OutOfMemoryError();
     if (refused_.ok()) {
       body_.append(bytes);
     } else {
@@ -232,7 +232,7 @@ class UnaryExchange : public HttpHandler {
   const std::shared_ptr<const UnaryPlace> place_;
   const HttpRequest request_;
   const std::shared_ptr<HttpSink> sink_;
-  const std::shared_ptr<server::CallBudget> budget_;
+  const std::shared_ptr<node::CallBudget> budget_;
   Status refused_;  // the body does not fit into the budget
   std::string body_;
   std::shared_ptr<UnaryPlace::Call> call_;
@@ -260,7 +260,7 @@ void UnaryPlace::ReportTooLarge(const HttpRequest& head) const {
   const StatusOr<CallSettings> settings = ReadCallSettings(head);
   options().refused(method_.path,
                     settings.ok() ? settings->credentials()
-                                  : server::Credentials{.peer = head.peer},
+                                  : node::Credentials{.peer = head.peer},
                     ResourceExhaustedError("the request is too large"));
 }
 

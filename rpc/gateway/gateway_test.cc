@@ -40,7 +40,7 @@ class GatewayTest : public testing::Test {
   }
 
   std::string WithoutIds(std::string body) {
-    const server::Node* const node = member_->node();
+    const node::Node* const node = member_->node();
     const std::string ids = R"("cluster_id":")" +
                             std::to_string(node->cluster_id().value()) +
                             R"(","member_id":")" +
@@ -424,12 +424,12 @@ TEST_F(GatewayTest, LockAndElection) {
 }
 
 TEST_F(GatewayTest, TheElementsOfARequestAreChargedToTheBudget) {
-  const auto budget = std::make_shared<server::Budget>(1 << 20);
+  const auto budget = std::make_shared<node::Budget>(1 << 20);
   const auto post = [&](const std::string& path, const std::string& body) {
     HttpRequest request;
     request.method = "POST";
     request.path = path;
-    request.account = std::make_shared<server::ConnectionBudget>(budget);
+    request.account = std::make_shared<node::ConnectionBudget>(budget);
     TestExchange exchange(routes_, std::move(request));
     exchange.Send(body);
     exchange.EndBody();

@@ -47,7 +47,7 @@ class LineSink : public StreamSink {
         sink_(std::move(sink)),
         exchange_(std::move(exchange)) {}
 
-  server::Credentials credentials() const override {
+  node::Credentials credentials() const override {
     return settings_.credentials();
   }
   CallMetadata metadata() const override {
@@ -87,7 +87,7 @@ class StreamExchange : public HttpHandler,
  public:
   StreamExchange(std::shared_ptr<const StreamPlace> place,
                  CallSettings settings, std::shared_ptr<HttpSink> sink,
-                 std::shared_ptr<server::ConnectionBudget> account)
+                 std::shared_ptr<node::ConnectionBudget> account)
       : place_(std::move(place)),
         settings_(std::move(settings)),
         sink_(std::move(sink)),
@@ -138,7 +138,7 @@ class StreamExchange : public HttpHandler,
   const std::shared_ptr<const StreamPlace> place_;
   const CallSettings settings_;
   const std::shared_ptr<HttpSink> sink_;
-  const std::shared_ptr<server::ConnectionBudget> account_;
+  const std::shared_ptr<node::ConnectionBudget> account_;
   std::shared_ptr<LineSink> out_;
   Loop::TimerId timer_ = 0;
   std::atomic<AsyncSemaphore::Ticket> ticket_ = 0;

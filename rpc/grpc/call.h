@@ -54,7 +54,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
 
   const CallHeaders& head() const { return head_; }
   GrpcConnection* connection() const { return connection_.get(); }
-  server::CallBudget* budget() const { return &budget_; }
+  node::CallBudget* budget() const { return &budget_; }
 
  protected:
   // For a plain HTTP exchange, whose messages are pieces of bodies.
@@ -93,7 +93,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
 
   const std::shared_ptr<GrpcConnection> connection_;
   const CallHeaders head_;
-  mutable server::CallBudget budget_;
+  mutable node::CallBudget budget_;
   Http2 http2_;
 };
 

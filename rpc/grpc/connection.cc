@@ -150,7 +150,7 @@ GrpcConnection::GrpcConnection(GrpcWorker* worker, GrpcShared* shared,
                                GrpcSocket socket, Time now)
     : worker_(worker),
       shared_(shared),
-      account_(std::make_shared<server::ConnectionBudget>(shared->budget)),
+      account_(std::make_shared<node::ConnectionBudget>(shared->budget)),
       begun_(now),
       info_(std::move(socket.info)),
       http_(socket.http),
@@ -252,7 +252,7 @@ bool GrpcConnection::Tick(Time now, Time* again) {
   const Hold hold(this);
   if (Stalled(now) || !KeepAlive(now, again)) return false;
   if (!calls_.empty())
-    *again = std::min(*again, now + server::StallGuard::kInterval);
+    *again = std::min(*again, now + node::StallGuard::kInterval);
   return true;
 }
 
@@ -382,7 +382,7 @@ void GrpcConnection::Begin(std::shared_ptr<GrpcCall> begun, size_t head_bytes) {
   calls_.push_back(std::move(begun));
   nghttp2_session_set_stream_user_data(session_, call->http2_.id, call);
   if (!Charge(call, kCallBytes + head_bytes))
-    return Refuse(call, server::OutOfMemoryError());
+    return Refuse(call, node::OutOfMemoryError());
   if (call->is_stream()) Add(call, GrpcCall::Event::kOpened);
 }
 
@@ -410,7 +410,7 @@ void GrpcConnection::ReceivedData(int32_t stream, std::string_view bytes) {
   // A second message of a unary call is dropped.
   if (!call->is_stream() && http2.untaken > 0) return GiveWindow(call);
   if (!Charge(call, bytes.size()))
-    return Refuse(call, server::OutOfMemoryError());
+    return Refuse(call, node::OutOfMemoryError());
   if (!http2.is_grpc()) {
     ++http2.untaken;
     return Add(call, GrpcCall::Event::kMessage, std::string(bytes));
@@ -421,7 +421,7 @@ void GrpcConnection::ReceivedData(int32_t stream, std::string_view bytes) {
   if (grown < 0) Uncharge(call, static_cast<uint64_t>(-grown));
   if (grown > 0 && !Charge(call, static_cast<uint64_t>(grown))) {
     messages_.clear();
-    status = server::OutOfMemoryError();
+    status = node::OutOfMemoryError();
   }
   for (std::string& message : messages_) {
     if (!call->is_stream() && http2.untaken > 0) break;
@@ -431,7 +431,7 @@ void GrpcConnection::ReceivedData(int32_t stream, std::string_view bytes) {
     // available.
     const uint64_t parsed = ParseCost(call->head().method, message);
     if (parsed > 0 && !Charge(call, parsed)) {
-      status = server::OutOfMemoryError();
+      status = node::OutOfMemoryError();
       break;
     }
     if (call->is_stream()) Uncharge(call, parsed);

@@ -108,7 +108,7 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   // Resets the stream, so that the client knows the response is incomplete.
   void Reset(GrpcCall* call);
   const ConnectionInfo& info() const { return info_; }
-  const std::shared_ptr<server::ConnectionBudget>& account() const {
+  const std::shared_ptr<node::ConnectionBudget>& account() const {
     return account_;
   }
   // Whether the call's stream is closed.
@@ -191,7 +191,7 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
 
   GrpcWorker* const worker_;
   GrpcShared* const shared_;
-  const std::shared_ptr<server::ConnectionBudget>
+  const std::shared_ptr<node::ConnectionBudget>
       account_;  // shared with the calls
   const Time begun_;
   const ConnectionInfo info_;
@@ -213,7 +213,7 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   bool paced_ GUARDED_BY(mutex_) = false;    // an upload waits for window
   size_t last_flush_bytes_ GUARDED_BY(mutex_) = 0;
   PingGuard ping_guard_ GUARDED_BY(mutex_);
-  server::StallGuard stall_guard_ GUARDED_BY(mutex_);
+  node::StallGuard stall_guard_ GUARDED_BY(mutex_);
   RateGuard settings_guard_ GUARDED_BY(mutex_);
   Time now_ GUARDED_BY(mutex_);          // of the last read
   Time pinged_ GUARDED_BY(mutex_) = {};  // by us, if `awaits_pong_`

@@ -34,7 +34,7 @@ constexpr size_t kSentDirectlyBytes = 4 << 10;
 constexpr size_t kBulkQueueBytes = 1 << 20;
 
 // The long queue uses only plentiful memory, so it causes no refusals.
-size_t QueueBytes(const GrpcCall& call, const server::Budget& budget) {
+size_t QueueBytes(const GrpcCall& call, const node::Budget& budget) {
   const GrpcMethod* const method = call.head().method;
   const bool is_bulk = method != nullptr && method->stream.is_bulk;
   return is_bulk && budget.used() + kBulkQueueBytes < budget.limit() / 8
@@ -205,7 +205,7 @@ void GrpcConnection::SubmitMessage(GrpcCall* call, StreamMessage message) {
   const size_t size = call->http2_.out.SizeOf(message);
   if (!call->http2_.prepaid && !Charge(call, size)) {
     if (call->http2_.responding)
-      return SubmitEnd(call, server::OutOfMemoryError());
+      return SubmitEnd(call, node::OutOfMemoryError());
     // The first message may be the outcome of a write: Lock, or a proxied call.
     if (!account_->Overdraw(size))
       return SubmitEnd(call, ResponseDroppedError());
@@ -280,7 +280,7 @@ void GrpcConnection::SendLater(GrpcCall* call, StreamBatch batch) {
   const Hold hold(this);
   if (!Open(call)) return;
   const size_t size = batch.size() + batch.messages() * StreamBatch::kHeadBytes;
-  if (!Charge(call, size)) return SubmitEnd(call, server::OutOfMemoryError());
+  if (!Charge(call, size)) return SubmitEnd(call, node::OutOfMemoryError());
   call->http2_.out.PushAll(std::move(batch));
   SubmitData(call);
 }

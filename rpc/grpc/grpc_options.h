@@ -24,7 +24,7 @@ struct GrpcServerOptions {
   // responses. Calls beyond it are refused. 0: no bound.
   uint64_t memory_bytes = 0;
   // If set, it replaces `memory_bytes`, and other servers may share it.
-  std::shared_ptr<server::Budget> budget = nullptr;
+  std::shared_ptr<node::Budget> budget = nullptr;
   // A connection is closed if its client reads none of its waiting responses
   // for this long, or sooner if memory is short (StallGuard).
   Duration stall_timeout = std::chrono::seconds(60);

@@ -89,7 +89,7 @@ class GrpcServerTest : public testing::Test {
     return {.path = "/test.Test/" + name,
             .call =
                 [this, work = std::move(work)](
-                    const server::Credentials&, std::string_view request,
+                    const node::Credentials&, std::string_view request,
                     google::protobuf::Arena*, Reply reply) {
                   loop_.Post([=, text = std::string(request)] {
                     work(text);
@@ -109,7 +109,7 @@ class GrpcServerTest : public testing::Test {
 
 UnaryMethod Echo() {
   return {"/test.Test/Echo",
-          [](const server::Credentials&, std::string_view request,
+          [](const node::Credentials&, std::string_view request,
              google::protobuf::Arena*,
              Reply reply) { reply("echo " + std::string(request)); }};
 }
@@ -133,7 +133,7 @@ TEST_F(GrpcServerTest, CallsOfABusyPollerResumeOnIt) {
   std::vector<std::function<void()>> waiting;  // the poller's, until all wait
   std::promise<void> all_wait;
   Start({{"/test.Test/Wait",
-          [&](const server::Credentials& credentials, auto, auto, Reply reply) {
+          [&](const node::Credentials& credentials, auto, auto, Reply reply) {
             const auto rest = [reply, poller = std::this_thread::get_id()] {
               reply(std::string(
                   std::this_thread::get_id() == poller ? "poller" : "caller"));
@@ -160,7 +160,7 @@ TEST_F(GrpcServerTest, CallsOfABusyPollerResumeOnIt) {
 // Covers both copied and moved slices.
 TEST_F(GrpcServerTest, LargeAnswers) {
   Start({{"/test.Test/Grow",
-          [](const server::Credentials&, std::string_view request,
+          [](const node::Credentials&, std::string_view request,
              google::protobuf::Arena*, Reply reply) {
             reply(std::string(std::stoul(std::string(request)), 'x'));
           }}});
@@ -187,7 +187,7 @@ TEST_F(GrpcServerTest, MessagesThatAreTooLarge) {
 TEST_F(GrpcServerTest, ManyCallsAtOnceAnsweredFromElsewhere) {
   const auto loop = NewThreadedLoop("replies");
   Start({{"/test.Test/Later",
-          [&](const server::Credentials&, std::string_view request,
+          [&](const node::Credentials&, std::string_view request,
               google::protobuf::Arena*, Reply reply) {
             loop->Post([answer = std::string(request), reply] {
               reply("later " + answer);
@@ -337,7 +337,7 @@ TEST_F(GrpcServerTest, ACallThatIsAloneNeedsNoOtherThread) {
       ThroughLog("Put", [&](auto&) { worked = std::this_thread::get_id(); });
   Start({{.path = put.path,
           .call =
-              [&](const server::Credentials& credentials, auto request,
+              [&](const node::Credentials& credentials, auto request,
                   auto arena, Reply reply) {
                 took = std::this_thread::get_id();
                 put.call(credentials, request, arena, std::move(reply));
@@ -365,7 +365,7 @@ TEST_F(GrpcServerTest, CallsThatComeTogetherNeedNoOtherThread) {
   });
   Start({{.path = put.path,
           .call =
-              [&](const server::Credentials& credentials, auto request,
+              [&](const node::Credentials& credentials, auto request,
                   auto arena, Reply reply) {
                 {
                   const std::lock_guard lock(mutex);

@@ -31,7 +31,7 @@ GrpcShared::GrpcShared(const GrpcServerOptions& given,
     : options(given),
       budget(given.budget != nullptr
                  ? given.budget
-                 : std::make_shared<server::Budget>(given.memory_bytes)),
+                 : std::make_shared<node::Budget>(given.memory_bytes)),
       max_message_bytes(given.max_request_bytes + limits::kGrpcOverheadBytes),
       max_unsent_bytes(MaxUnsentBytes(budget->limit())),
       loops(node_loops),
@@ -67,9 +67,9 @@ void GrpcShared::ReportTooLarge(const GrpcCall& call, std::string why) const {
                   CredentialsOf(call), ResourceExhaustedError(std::move(why)));
 }
 
-server::Credentials GrpcShared::CredentialsOf(const GrpcCall& call) const {
+node::Credentials GrpcShared::CredentialsOf(const GrpcCall& call) const {
   const ConnectionInfo& connection = call.connection()->info();
-  server::Credentials credentials{
+  node::Credentials credentials{
       .token = call.head().token,
       .budget = call.budget(),
       .timeout = call.head().timeout.value_or(Duration::max()),

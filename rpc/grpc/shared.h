@@ -51,10 +51,10 @@ struct GrpcShared {
   // REQUIRES: options.refused is set
   void ReportTooLarge(const GrpcCall& call, std::string why) const;
   // The caller's credentials. The result points into `call`.
-  server::Credentials CredentialsOf(const GrpcCall& call) const;
+  node::Credentials CredentialsOf(const GrpcCall& call) const;
 
   const GrpcServerOptions options;
-  const std::shared_ptr<server::Budget> budget;
+  const std::shared_ptr<node::Budget> budget;
   // Larger messages are refused with a Go server's error text.
   const uint64_t max_message_bytes;
   // A connection's unary calls are served only while its unsent responses, plus

@@ -72,13 +72,13 @@ class StalledDiskTest : public testing::Test {
         gate_.Pass();
       }
     });
-    server::NodeOptions options;
+    node::NodeOptions options;
     options.data_dir = "data";
     options.initial_advertise_peer_urls = {"http://localhost:2380"};
     options.advertise_client_urls = {"http://localhost:2379"};
     options.btree.initial_mmap_bytes = 1 << 20;
     options.wal_segment_bytes = 1 << 20;
-    auto node = server::Node::Open(options, {.env = &env_,
+    auto node = node::Node::Open(options, {.env = &env_,
                                              .loop = &loop_,
                                              .flusher = flusher_.get(),
                                              // No zero filling, whose syncs
@@ -150,7 +150,7 @@ class StalledDiskTest : public testing::Test {
   CombiningLoop loop_{"node"};
   std::unique_ptr<Loop> flusher_ = NewThreadedLoop("flusher");
   std::unique_ptr<Loop> worker_ = NewThreadedLoop("worker");
-  std::unique_ptr<server::Node> node_;
+  std::unique_ptr<node::Node> node_;
   std::unique_ptr<Services> services_;
   ListeningForTest listening_;
   std::unique_ptr<GrpcServer> server_;

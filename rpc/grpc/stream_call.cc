@@ -70,7 +70,7 @@ void GrpcStreamCall::Deliver() {
   if (!paused_ && std::exchange(reads_done_, false)) handler_->OnReadsDone();
 }
 
-server::Credentials GrpcStreamCall::credentials() const {
+node::Credentials GrpcStreamCall::credentials() const {
   return worker_->shared()->CredentialsOf(*this);
 }
 

@@ -24,7 +24,7 @@ class GrpcStreamCall : public GrpcCall, public StreamSink {
   void Happened(Event event, std::string bytes) override;
   bool is_stream() const override { return true; }
 
-  server::Credentials credentials() const override;
+  node::Credentials credentials() const override;
   CallMetadata metadata() const override;
   bool Writable() const override;
   bool TakesParts() const override { return true; }

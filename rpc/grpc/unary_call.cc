@@ -43,7 +43,7 @@ void GrpcUnaryCall::Serve() {
   if (!refused.ok()) return Answered(std::move(refused));
   // Freed once it is decoded, as the budget is charged for one copy.
   const std::string request = std::move(request_);
-  server::Credentials credentials = worker_->shared()->CredentialsOf(*this);
+  node::Credentials credentials = worker_->shared()->CredentialsOf(*this);
   credentials.origin = worker_;
   head().method->unary.call(
       credentials, request, &arena_,

@@ -201,7 +201,7 @@ void GrpcWorker::ReadNext() {
   if (connection->poll.jammed && !connection->poll.ending) return;
   const Time now = clock_->Now();
   // The client may begin a call, and then not read the response.
-  next_tick_ = std::min(next_tick_, now + server::StallGuard::kInterval);
+  next_tick_ = std::min(next_tick_, now + node::StallGuard::kInterval);
   using Outcome = GrpcConnection::ReadOutcome;
   const Outcome outcome =
       connection->poll.jammed

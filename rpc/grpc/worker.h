@@ -37,7 +37,7 @@ namespace strata::rpc {
 // Waking the poller is the main cost of a response. So with few calls being
 // served, the responding thread sends. With many, responses come in batches,
 // which the poller gathers and sends.
-class GrpcWorker final : public server::CallOrigin {
+class GrpcWorker final : public node::CallOrigin {
  public:
   explicit GrpcWorker(GrpcShared* shared);
   ~GrpcWorker() override;

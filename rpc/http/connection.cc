@@ -34,8 +34,8 @@ void OutputCharge::Drained() {
 
 bool OutputCharge::Stalled(Duration timeout) {
   // The guard's first check comes one interval after the last progress.
-  waited_ += server::StallGuard::kInterval;
-  return guard_.MustClose(waited_, timeout - server::StallGuard::kInterval,
+  waited_ += node::StallGuard::kInterval;
+  return guard_.MustClose(waited_, timeout - node::StallGuard::kInterval,
                           account_ == nullptr ? nullptr : &account_->budget());
 }
 
@@ -312,7 +312,7 @@ void HttpConnection::Flush() {
     if (sent.outcome == ByteStream::Outcome::kWait) {
       awaiting_write_ = true;
       write_deadline_.Set(std::min(shared_->options.write_timeout,
-                                   server::StallGuard::kInterval));
+                                   node::StallGuard::kInterval));
       return stream_->AwaitWrite([weak = weak_from_this()] {
         const auto self = weak.lock();
         if (self == nullptr) return;
@@ -355,7 +355,7 @@ void HttpConnection::Linger() {
 
 void HttpConnection::OnWriteDeadline() {
   if (output_.Stalled(shared_->options.write_timeout)) return Close();
-  write_deadline_.Set(server::StallGuard::kInterval);
+  write_deadline_.Set(node::StallGuard::kInterval);
 }
 
 void HttpConnection::OnReadDeadline() {

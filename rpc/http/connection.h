@@ -31,13 +31,13 @@ struct HttpShared {
 class OutputCharge {
  public:
   // `budget` may be null.
-  explicit OutputCharge(const std::shared_ptr<server::Budget>& budget)
+  explicit OutputCharge(const std::shared_ptr<node::Budget>& budget)
       : account_(budget == nullptr
                      ? nullptr
-                     : std::make_shared<server::ConnectionBudget>(budget)),
+                     : std::make_shared<node::ConnectionBudget>(budget)),
         charge_(account_) {}
 
-  const std::shared_ptr<server::ConnectionBudget>& account() const {
+  const std::shared_ptr<node::ConnectionBudget>& account() const {
     return account_;
   }
   // Charges for all of `out`. Returns false if it does not fit.
@@ -48,9 +48,9 @@ class OutputCharge {
   bool Stalled(Duration timeout);
 
  private:
-  const std::shared_ptr<server::ConnectionBudget> account_;
-  server::CallBudget charge_;
-  server::StallGuard guard_;
+  const std::shared_ptr<node::ConnectionBudget> account_;
+  node::CallBudget charge_;
+  node::StallGuard guard_;
   Time waited_ = {};  // the sum of those intervals
 };
 

@@ -11,9 +11,9 @@
 // An HTTP exchange, independent of the transport, as rpc/api/stream.h is for
 // gRPC calls. The JSON gateway, the plain paths (/health, /metrics) and the
 // peer paths are handlers. The transport deals with sockets and TLS.
-namespace strata::server {
+namespace strata::node {
 class ConnectionBudget;  // node/limits/load/budget.h
-}  // namespace strata::server
+}  // namespace strata::node
 
 namespace strata::rpc {
 
@@ -33,7 +33,7 @@ struct HttpRequest {
   // The common name of the client's verified certificate; empty: none.
   std::string certificate_name = {};
   // The memory account of the connection; null if there is no budget.
-  std::shared_ptr<server::ConnectionBudget> account = nullptr;
+  std::shared_ptr<node::ConnectionBudget> account = nullptr;
 };
 
 struct HttpResponse {

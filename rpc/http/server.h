@@ -34,7 +34,7 @@ struct HttpServerOptions {
   // The unsent bytes per connection at which Writable() becomes false.
   uint64_t write_buffer_bytes = 1 << 20;
   // The budget that unsent output is charged to; may be null.
-  std::shared_ptr<server::Budget> budget = nullptr;
+  std::shared_ptr<node::Budget> budget = nullptr;
 };
 
 // The routes, for another transport of exchanges (HTTP/2).

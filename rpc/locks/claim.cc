@@ -54,12 +54,12 @@ Claim::Claim(const ClaimDeps& deps, Request request, Done done)
       reader_(deps.node, deps.hub, deps.loop) {}
 
 void Claim::Propose(std::shared_ptr<InternalRaftRequest> request,
-                    std::function<void(server::ApplyResult)> next) {
+                    std::function<void(node::ApplyResult)> next) {
   InternalRaftRequest* const borrowed = request.get();
   ProposeAs(request_.credentials.view(), deps_.node, borrowed,
             [self = shared_from_this(), request = std::move(request),
-             next = std::move(next)](StatusOr<server::ApplyResult> result) {
-              auto answer = std::make_shared<StatusOr<server::ApplyResult>>(
+             next = std::move(next)](StatusOr<node::ApplyResult> result) {
+              auto answer = std::make_shared<StatusOr<node::ApplyResult>>(
                   std::move(result));
               self->deps_.loop->Post([self, answer, next] {
                 if (!answer->ok()) return self->End(answer->status());
@@ -72,8 +72,8 @@ void Claim::GrantLease() {
   auto request = std::make_shared<InternalRaftRequest>();
   request->mutable_lease_grant()->set_id(deps_.node->NewLeaseId().value());
   request->mutable_lease_grant()->set_ttl(kGrantedSeconds);
-  Propose(std::move(request), [this](const server::ApplyResult& result) {
-    lease_ = std::get<server::LeaseGrantResult>(result).id;
+  Propose(std::move(request), [this](const node::ApplyResult& result) {
+    lease_ = std::get<node::LeaseGrantResult>(result).id;
     Enter();
   });
 }
@@ -85,7 +85,7 @@ void Claim::Enter() {
   AddCreateCompare(key_, Revision(0), txn);
   AddPut(txn);
   txn->add_failure()->mutable_request_range()->set_key(key_);
-  Propose(std::move(request), [this](const server::ApplyResult& result) {
+  Propose(std::move(request), [this](const node::ApplyResult& result) {
     Entered(std::get<TxnResult>(result));
   });
 }
@@ -123,7 +123,7 @@ void Claim::Proclaim() {
   etcdserverpb::TxnRequest* const txn = request->mutable_txn();
   AddCreateCompare(key_, created_, txn);
   AddPut(txn);
-  Propose(std::move(request), [this](const server::ApplyResult& result) {
+  Propose(std::move(request), [this](const node::ApplyResult& result) {
     if (!std::get<TxnResult>(result).succeeded) return End(request_.lost);
     SyncAndCheckQueue();
   });
@@ -139,7 +139,7 @@ void Claim::SyncAndCheckQueue() {
 }
 
 Status Claim::CheckMayRead() const {
-  ASSIGN_OR_RETURN(const server::Access access,
+  ASSIGN_OR_RETURN(const node::Access access,
                    deps_.node->auth()->AccessOf(request_.credentials.view()));
   return access.CheckRead(queue_.range());
 }
@@ -210,7 +210,7 @@ void Claim::DeleteKey() {
   InternalRaftRequest* const borrowed = request.get();
   deps_.node->Propose(
       borrowed, [self = shared_from_this(),
-                 request](const StatusOr<server::ApplyResult>& result) {
+                 request](const StatusOr<node::ApplyResult>& result) {
         // The claim was reported as failed, so its key must be deleted.
         if (result.status().reason() == Reason::kTooManyRequests) {
           self->deps_.loop->After(kRetryPause, [self] { self->DeleteKey(); });

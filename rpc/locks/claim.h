@@ -22,7 +22,7 @@ void AddCreateCompare(const std::string& key, Revision created,
 
 // The dependencies of a claim. All of them outlive the claim.
 struct ClaimDeps {
-  server::Node* node = nullptr;
+  node::Node* node = nullptr;
   engine::WatchHub* hub = nullptr;
   Loop* loop = nullptr;  // runs the claim's steps
 };
@@ -41,7 +41,7 @@ class Claim : public std::enable_shared_from_this<Claim> {
     // key unchanged.
     std::optional<std::string> value;
     Status lost;  // the error if the key is deleted during the wait
-    server::KeptCredentials credentials = {};  // the caller's
+    node::KeptCredentials credentials = {};  // the caller's
   };
   struct Held {
     std::string key;
@@ -81,7 +81,7 @@ class Claim : public std::enable_shared_from_this<Claim> {
 
   // Proposes the request, then runs `next` on the loop, or fails the claim.
   void Propose(std::shared_ptr<etcdserverpb::InternalRaftRequest> request,
-               std::function<void(server::ApplyResult)> next);
+               std::function<void(node::ApplyResult)> next);
 
   const ClaimDeps deps_;
   const Request request_;

@@ -36,7 +36,7 @@ class ClaimTest : public testing::Test {
     member_.node()->auth()->NameRoot(&request);
     std::promise<Status> done;
     member_.node()->Propose(&request,
-                            [&](const StatusOr<server::ApplyResult>& result) {
+                            [&](const StatusOr<node::ApplyResult>& result) {
                               done.set_value(result.status());
                             });
     ASSERT_EQ(done.get_future().get(), Status::Ok());
@@ -84,7 +84,7 @@ class ClaimTest : public testing::Test {
          .lease = LeaseId(lease),
          .value = std::move(value),
          .lost = Status(Code::kUnknown, "lost"),
-         .credentials = server::KeptCredentials({.certificate_name = user})},
+         .credentials = node::KeptCredentials({.certificate_name = user})},
         [held](StatusOr<Claim::Held> outcome) {
           held->set_value(std::move(outcome));
         }));

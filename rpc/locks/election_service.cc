@@ -29,10 +29,10 @@ std::string EncodeLeader(const ResponseHeader& header, std::string_view kv) {
 }
 
 // Returns the first candidate, if the caller may read all candidates' keys.
-StatusOr<RangeResult> FindLeader(server::Node* node,
-                                 const server::Credentials& credentials,
+StatusOr<RangeResult> FindLeader(node::Node* node,
+                                 const node::Credentials& credentials,
                                  const LockQueue& queue) {
-  ASSIGN_OR_RETURN(const server::Access access,
+  ASSIGN_OR_RETURN(const node::Access access,
                    node->auth()->AccessOf(credentials));
   RETURN_IF_ERROR(access.CheckRead(queue.range()));
   RETURN_IF_ERROR(CheckLocalCopy(*node));
@@ -159,7 +159,7 @@ std::vector<UnaryMethod> ElectionService::Methods() {
 }
 
 std::vector<StreamMethod> ElectionService::Streams() {
-  auto campaign = [this](const server::Credentials& credentials,
+  auto campaign = [this](const node::Credentials& credentials,
                          const CampaignRequest& request,
                          Reply reply) -> std::function<void()> {
     auto claim = Claim::Start(
@@ -168,7 +168,7 @@ std::vector<StreamMethod> ElectionService::Streams() {
          .lease = LeaseId(request.lease()),
          .value = request.value(),
          .lost = Status(Code::kUnknown, "election: session is expired"),
-         .credentials = server::KeptCredentials(credentials)},
+         .credentials = node::KeptCredentials(credentials)},
         [name = request.name(),
          reply = std::move(reply)](const StatusOr<Claim::Held>& held) {
           if (!held.ok()) return reply(held.status());
@@ -191,7 +191,7 @@ std::vector<StreamMethod> ElectionService::Streams() {
            }}};
 }
 
-void ElectionService::Leader(const server::Credentials& credentials,
+void ElectionService::Leader(const node::Credentials& credentials,
                              LeaderRequest* request, Reply reply) {
   reply = AsOwnClient(std::move(reply));
   deps_.node->ReadIndex([node = deps_.node, credentials, name = request->name(),
@@ -207,7 +207,7 @@ void ElectionService::Leader(const server::Credentials& credentials,
   });
 }
 
-void ElectionService::Proclaim(const server::Credentials& credentials,
+void ElectionService::Proclaim(const node::Credentials& credentials,
                                v3electionpb::ProclaimRequest* request,
                                Reply reply) {
   reply = AsOwnClient(std::move(reply));
@@ -223,15 +223,15 @@ void ElectionService::Proclaim(const server::Credentials& credentials,
   grant->mutable_lease_grant()->set_ttl(Claim::kGrantedSeconds);
   ProposeAs(credentials, deps_.node, grant,
             [this, credentials, request, reply = std::move(reply)](
-                const StatusOr<server::ApplyResult>& result) {
+                const StatusOr<node::ApplyResult>& result) {
               if (!result.ok()) return reply(result.status());
               request->mutable_leader()->set_lease(
-                  std::get<server::LeaseGrantResult>(*result).id.value());
+                  std::get<node::LeaseGrantResult>(*result).id.value());
               Put(credentials, request, reply);
             });
 }
 
-void ElectionService::Put(const server::Credentials& credentials,
+void ElectionService::Put(const node::Credentials& credentials,
                           v3electionpb::ProclaimRequest* request, Reply reply) {
   auto* const proposal = NewLeaderTxn(request);
   auto* const put =
@@ -241,7 +241,7 @@ void ElectionService::Put(const server::Credentials& credentials,
   put->set_lease(request->leader().lease());
   ProposeAs(credentials, deps_.node, proposal,
             [node = deps_.node, reply = std::move(reply)](
-                const StatusOr<server::ApplyResult>& result) {
+                const StatusOr<node::ApplyResult>& result) {
               if (!result.ok()) return reply(result.status());
               const auto& txn = std::get<TxnResult>(*result);
               if (!txn.succeeded) {
@@ -254,7 +254,7 @@ void ElectionService::Put(const server::Credentials& credentials,
 }
 
 // Succeeds without effect if the caller is no longer the leader.
-void ElectionService::Resign(const server::Credentials& credentials,
+void ElectionService::Resign(const node::Credentials& credentials,
                              v3electionpb::ResignRequest* request,
                              Reply reply) {
   reply = AsOwnClient(std::move(reply));

@@ -18,16 +18,16 @@ class ElectionService {
   std::vector<UnaryMethod> Methods();
   std::vector<StreamMethod> Streams();
 
-  void Proclaim(const server::Credentials& credentials,
+  void Proclaim(const node::Credentials& credentials,
                 v3electionpb::ProclaimRequest* request, Reply reply);
-  void Leader(const server::Credentials& credentials,
+  void Leader(const node::Credentials& credentials,
               v3electionpb::LeaderRequest* request, Reply reply);
-  void Resign(const server::Credentials& credentials,
+  void Resign(const node::Credentials& credentials,
               v3electionpb::ResignRequest* request, Reply reply);
 
  private:
   // The rest of Proclaim.
-  void Put(const server::Credentials& credentials,
+  void Put(const node::Credentials& credentials,
            v3electionpb::ProclaimRequest* request, Reply reply);
 
   const ClaimDeps deps_;

@@ -23,12 +23,12 @@ struct EventReader::Session {
     }
   }
 
-  const server::Node* node = nullptr;
+  const node::Node* node = nullptr;
   std::unique_ptr<engine::WatchStream> stream;
   Read read;
 };
 
-EventReader::EventReader(const server::Node* node, engine::WatchHub* hub,
+EventReader::EventReader(const node::Node* node, engine::WatchHub* hub,
                          Loop* loop)
     : node_(node), hub_(hub), loop_(loop) {}
 

@@ -18,7 +18,7 @@ class EventReader {
   using Read =
       std::function<void(const engine::WatchEvent* event, Revision revision)>;
 
-  EventReader(const server::Node* node, engine::WatchHub* hub, Loop* loop);
+  EventReader(const node::Node* node, engine::WatchHub* hub, Loop* loop);
   ~EventReader();
   EventReader(const EventReader&) = delete;
   EventReader& operator=(const EventReader&) = delete;
@@ -31,7 +31,7 @@ class EventReader {
  private:
   struct Session;
 
-  const server::Node* const node_;
+  const node::Node* const node_;
   engine::WatchHub* const hub_;
   Loop* const loop_;
   std::shared_ptr<Session> session_;

@@ -16,7 +16,7 @@ std::vector<StreamMethod> LockService::Streams() {
   using v3lockpb::LockRequest;
   return {MakeLongCall<LockRequest>(
       "/v3lockpb.Lock/Lock",
-      [this](const server::Credentials& credentials, const LockRequest& request,
+      [this](const node::Credentials& credentials, const LockRequest& request,
              Reply reply) -> std::function<void()> {
         auto claim = Claim::Start(
             deps_,
@@ -24,7 +24,7 @@ std::vector<StreamMethod> LockService::Streams() {
              .lease = LeaseId(request.lease()),
              .value = std::nullopt,
              .lost = Status(Code::kUnknown, "mutex: session is expired"),
-             .credentials = server::KeptCredentials(credentials)},
+             .credentials = node::KeptCredentials(credentials)},
             [reply = std::move(reply)](const StatusOr<Claim::Held>& held) {
               if (!held.ok()) return reply(held.status());
               v3lockpb::LockResponse response;
@@ -36,7 +36,7 @@ std::vector<StreamMethod> LockService::Streams() {
       })};
 }
 
-void LockService::Unlock(const server::Credentials& credentials,
+void LockService::Unlock(const node::Credentials& credentials,
                          v3lockpb::UnlockRequest* request, Reply reply) {
   reply = AsOwnClient(std::move(reply));
   if (request->key().empty()) return reply(errors::EmptyKey());

@@ -19,7 +19,7 @@ class LockService {
   std::vector<UnaryMethod> Methods();
   std::vector<StreamMethod> Streams();
 
-  void Unlock(const server::Credentials& credentials,
+  void Unlock(const node::Credentials& credentials,
               v3lockpb::UnlockRequest* request, Reply reply);
 
  private:

@@ -16,7 +16,7 @@ namespace strata::rpc {
 // client may have disconnected.
 template <typename Request>
 using LongCall =
-    std::function<std::function<void()>(const server::Credentials& credentials,
+    std::function<std::function<void()>(const node::Credentials& credentials,
                                         const Request& request, Reply reply)>;
 
 // Handles a call with one request and one response that may take long.

@@ -45,7 +45,7 @@ std::vector<std::string> OthersUrls(const JoinRequest& request) {
   return urls;
 }
 
-StatusOr<server::ExistingCluster> FetchMembers(HttpClient* client,
+StatusOr<node::ExistingCluster> FetchMembers(HttpClient* client,
                                                const std::string& url,
                                                Duration timeout) {
   ASSIGN_OR_RETURN(const HttpResponse response,
@@ -58,7 +58,7 @@ StatusOr<server::ExistingCluster> FetchMembers(HttpClient* client,
     return UnavailableError(
         "failed to get raft cluster member(s) from the given URLs");
   }
-  server::ExistingCluster found;
+  node::ExistingCluster found;
   found.id = ClusterId(*cluster);
   for (auto& [member_id, member] : membership.members) {
     found.members.push_back(std::move(member));
@@ -66,7 +66,7 @@ StatusOr<server::ExistingCluster> FetchMembers(HttpClient* client,
   return found;
 }
 
-StatusOr<server::ExistingCluster> FetchCluster(HttpClient* client,
+StatusOr<node::ExistingCluster> FetchCluster(HttpClient* client,
                                                const JoinRequest& request,
                                                Duration timeout,
                                                Logger* logger) {
@@ -96,7 +96,7 @@ std::vector<snapshot::MemberRecord>::const_iterator FindByUrls(
 
 // Matches the members of --initial-cluster to `cluster`, and sets its `self`.
 Status Match(const JoinRequest& request, Names* names,
-             server::ExistingCluster* cluster) {
+             node::ExistingCluster* cluster) {
   if (request.initial_cluster.size() != cluster->members.size()) {
     return FailedPreconditionError(
                "error validating peerURLs: member count is unequal")
@@ -128,7 +128,7 @@ StatusOr<Versions> FetchVersions(HttpClient* client, const std::string& url,
 // The level that suits a member that reports `versions`: the cluster's or,
 // until all members have started and the cluster has one, the member's own.
 StatusOr<Level> LevelFor(const Versions& versions) {
-  if (!versions.cluster.empty() && versions.cluster != server::kLeastVersion) {
+  if (!versions.cluster.empty() && versions.cluster != node::kLeastVersion) {
     return Level::OfClusterVersion(versions.cluster);
   }
   StatusOr<Level> level = Level::OfClusterVersion(versions.server);
@@ -139,7 +139,7 @@ StatusOr<Level> LevelFor(const Versions& versions) {
 
 // Returns the lowest cluster version that the other members report.
 StatusOr<Level> FindLevel(HttpClient* client,
-                          const server::ExistingCluster& cluster,
+                          const node::ExistingCluster& cluster,
                           Logger* logger) {
   const Status incompatible =
       FailedPreconditionError("incompatible with current running cluster");
@@ -183,7 +183,7 @@ StatusOr<JoinedCluster> JoinCluster(HttpClient* client, Names* names,
   RETURN_IF_ERROR(Match(request, names, &joined.cluster));
   ASSIGN_OR_RETURN(const Level found,
                    FindLevel(client, joined.cluster, logger));
-  const auto level = server::MemberLevel(found, request.level, /*alone=*/false);
+  const auto level = node::MemberLevel(found, request.level, /*alone=*/false);
   if (!level.ok())
     return level.status().WithContext(
         "incompatible with current running cluster");
@@ -257,7 +257,7 @@ Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request) {
   }
   // Ignore a response with another cluster ID: an old cluster that is being
   // replaced may still run at the peer URLs.
-  if (cluster->id != server::MakeClusterId(founders)) return Status::Ok();
+  if (cluster->id != node::MakeClusterId(founders)) return Status::Ok();
   return at_url == members.end() ? FounderWasRemovedError()
                                  : StartedBefore(at_url->id);
 }

@@ -24,7 +24,7 @@ struct JoinRequest {
 };
 
 struct JoinedCluster {
-  server::ExistingCluster cluster = {};
+  node::ExistingCluster cluster = {};
   Level level = Level::V3_5();  // of the new member
 };
 
@@ -40,7 +40,7 @@ StatusOr<JoinedCluster> JoinCluster(HttpClient* client, Names* names,
 // added since the cluster was founded. Members that do not respond are skipped.
 Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request);
 // The error of CheckNotStartedBefore for a member that was removed. Unlike
-// server::MemberRemovedError, it counts as a failed start, because the operator
+// node::MemberRemovedError, it counts as a failed start, because the operator
 // expects this member to run.
 Status FounderWasRemovedError();
 

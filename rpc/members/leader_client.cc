@@ -27,7 +27,7 @@ constexpr size_t kMaxLeaderResponseBytes = 100 << 20;
 
 using Answer = std::function<void(StatusOr<HttpResponse>)>;
 
-class HttpLeaderClient : public server::LeaderClient {
+class HttpLeaderClient : public node::LeaderClient {
  public:
   explicit HttpLeaderClient(PeerTransport* transport) : transport_(transport) {}
 
@@ -35,25 +35,25 @@ class HttpLeaderClient : public server::LeaderClient {
                   std::function<void(StatusOr<int64_t>)> reply) override;
   void DescribeLease(
       MemberId leader, LeaseId id, bool with_keys, Duration timeout,
-      std::function<void(StatusOr<server::LeaseDescription>)> reply) override;
+      std::function<void(StatusOr<node::LeaseDescription>)> reply) override;
   void PromoteMember(
-      MemberId leader, const server::Promotion& promotion,
+      MemberId leader, const node::Promotion& promotion,
       std::function<void(StatusOr<snapshot::Membership>)> reply) override;
   void HashKv(
       MemberId member, Revision revision,
-      std::function<void(StatusOr<server::MemberHash>)> reply) override {
+      std::function<void(StatusOr<node::MemberHash>)> reply) override {
     SlowHashKv(member, revision, Duration::zero(), std::move(reply));
   }
   void SlowHashKv(
       MemberId member, Revision revision, Duration extra,
-      std::function<void(StatusOr<server::MemberHash>)> reply) override {
+      std::function<void(StatusOr<node::MemberHash>)> reply) override {
     const auto self = transport_->Self();
     AskHashKv(transport_->client(), self ? self->cluster : ClusterId(),
               transport_->UrlsOf(member), revision, std::move(reply), extra);
   }
   void Release(
       MemberId member,
-      std::function<void(StatusOr<server::MemberRelease>)> reply) override;
+      std::function<void(StatusOr<node::MemberRelease>)> reply) override;
   void ReadClock(
       MemberId member,
       const std::function<void(const StatusOr<int64_t>&)>& reply) override;
@@ -114,7 +114,7 @@ void HttpLeaderClient::RenewLease(
 
 void HttpLeaderClient::DescribeLease(
     MemberId leader, LeaseId id, bool with_keys, Duration timeout,
-    std::function<void(StatusOr<server::LeaseDescription>)> reply) {
+    std::function<void(StatusOr<node::LeaseDescription>)> reply) {
   etcdserverpb::LeaseTimeToLiveRequest request;
   request.set_id(id.value());
   request.set_keys(with_keys);
@@ -132,7 +132,7 @@ void HttpLeaderClient::DescribeLease(
            if (field.number == kTimeToLiveField &&
                answer.ParseFromArray(field.bytes.data(),
                                      static_cast<int>(field.bytes.size()))) {
-             return reply(server::LeaseDescription{
+             return reply(node::LeaseDescription{
                  .left_seconds = answer.ttl(),
                  .ttl_seconds = answer.grantedttl(),
                  .keys = {answer.keys().begin(), answer.keys().end()}});
@@ -170,7 +170,7 @@ bool LacksPath(const HttpResponse& response) {
 }
 
 void HttpLeaderClient::PromoteMember(
-    MemberId leader, const server::Promotion& promotion,
+    MemberId leader, const node::Promotion& promotion,
     std::function<void(StatusOr<snapshot::Membership>)> reply) {
   const bool check_only = promotion.check_only;
   Post(
@@ -195,7 +195,7 @@ void HttpLeaderClient::PromoteMember(
 constexpr std::string_view kRevisionRefused = "mvcc: required revision ";
 
 // Bodies are Go's JSON of the messages of Maintenance.HashKV.
-StatusOr<server::MemberHash> DecodeHash(const HttpResponse& response) {
+StatusOr<node::MemberHash> DecodeHash(const HttpResponse& response) {
   if (response.status != 200) {
     std::string text = response.body;
     while (text.ends_with('\n')) text.pop_back();
@@ -211,7 +211,7 @@ StatusOr<server::MemberHash> DecodeHash(const HttpResponse& response) {
     return at != object.end() && at->is_number_integer() ? at->get<int64_t>()
                                                          : int64_t{0};
   };
-  server::MemberHash hash;
+  node::MemberHash hash;
   hash.hash = static_cast<uint32_t>(number(json, "hash"));
   hash.compact_revision = Revision(number(json, "compact_revision"));
   if (const auto header = json.find("header");
@@ -243,7 +243,7 @@ void HttpLeaderClient::ReadClock(
 
 void HttpLeaderClient::Release(
     MemberId member,
-    std::function<void(StatusOr<server::MemberRelease>)> reply) {
+    std::function<void(StatusOr<node::MemberRelease>)> reply) {
   std::vector<std::string> urls = transport_->UrlsOf(member);
   FetchRequest request;
   request.path = "/version";
@@ -260,7 +260,7 @@ void HttpLeaderClient::Release(
           if (auto bytes = DecodeBase64(value); bytes.ok())
             kept = *std::move(bytes);
         }
-        reply(server::MemberRelease{
+        reply(node::MemberRelease{
             .version = versions->server,
             .knows_new_voters =
                 std::ranges::count(response->headers, KnowsNewVoters()) > 0,
@@ -277,7 +277,7 @@ void HttpLeaderClient::Release(
 
 void AskHashKv(HttpClient* client, ClusterId cluster,
                std::vector<std::string> urls, Revision revision,
-               std::function<void(StatusOr<server::MemberHash>)> reply,
+               std::function<void(StatusOr<node::MemberHash>)> reply,
                Duration extra_time) {
   FetchRequest request;
   request.path = "/members/hashkv";
@@ -292,19 +292,19 @@ void AskHashKv(HttpClient* client, ClusterId cluster,
                });
 }
 
-Status CheckInitialHashes(server::Node* node, HttpClient* client,
+Status CheckInitialHashes(node::Node* node, HttpClient* client,
                           Logger* logger) {
   ASSIGN_OR_RETURN(const engine::HashKvResult own,
                    node->store()->HashKv(Revision()));
   size_t checked = 0;
   for (const auto& [id, member] : node->membership().members) {
     if (id == node->member_id()) continue;
-    std::promise<StatusOr<server::MemberHash>> answer;
+    std::promise<StatusOr<node::MemberHash>> answer;
     AskHashKv(client, node->cluster_id(), member.peer_urls, own.hash_revision,
-              [&answer](StatusOr<server::MemberHash> hash) {
+              [&answer](StatusOr<node::MemberHash> hash) {
                 answer.set_value(std::move(hash));
               });
-    const StatusOr<server::MemberHash> hash = answer.get_future().get();
+    const StatusOr<node::MemberHash> hash = answer.get_future().get();
     const Status comparable =
         hash.ok() && hash->compact_revision != own.compact_revision
             ? FailedPreconditionError(
@@ -327,7 +327,7 @@ Status CheckInitialHashes(server::Node* node, HttpClient* client,
   return Status::Ok();
 }
 
-std::unique_ptr<server::LeaderClient> NewLeaderClient(
+std::unique_ptr<node::LeaderClient> NewLeaderClient(
     PeerTransport* transport) {
   return std::make_unique<HttpLeaderClient>(transport);
 }

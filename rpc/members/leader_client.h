@@ -13,16 +13,16 @@ namespace strata::rpc::peer {
 // client's thread.
 void AskHashKv(HttpClient* client, ClusterId cluster,
                std::vector<std::string> urls, Revision revision,
-               std::function<void(StatusOr<server::MemberHash>)> reply,
+               std::function<void(StatusOr<node::MemberHash>)> reply,
                Duration extra_time = Duration::zero());
 
 // Before this member takes part, compares its HashKV with all members that
 // respond. A mismatch is FailedPrecondition, with etcd's text. Blocks.
-Status CheckInitialHashes(server::Node* node, HttpClient* client,
+Status CheckInitialHashes(node::Node* node, HttpClient* client,
                           Logger* logger);
 
 // Returns a client for the leader's peer port (member_routes.h, or etcd's).
 // `transport` supplies the URLs and outlives the client. Thread-safe.
-std::unique_ptr<server::LeaderClient> NewLeaderClient(PeerTransport* transport);
+std::unique_ptr<node::LeaderClient> NewLeaderClient(PeerTransport* transport);
 
 }  // namespace strata::rpc::peer

@@ -19,7 +19,7 @@ namespace {
 
 constexpr uint64_t kMaxBodyBytes = 64 << 10;
 
-HttpResponse WithCluster(const server::Node& node, HttpResponse response) {
+HttpResponse WithCluster(const node::Node& node, HttpResponse response) {
   response.headers.emplace_back("X-Etcd-Cluster-ID",
                                 HexId(node.cluster_id().value()));
   return response;
@@ -39,7 +39,7 @@ HttpResponse PromoteRefusal(const Status& status) {
 
 // The sender believes that this member leads. A follower must not forward the
 // request, which could then circulate forever.
-bool Leads(const server::Node& node) {
+bool Leads(const node::Node& node) {
   return node.replication().leader == node.member_id();
 }
 
@@ -54,7 +54,7 @@ HttpResponse AuthRefusal(const Status& status) {
                    status.message());
 }
 
-void RunPromotion(server::Node* node, const server::Promotion& promotion,
+void RunPromotion(node::Node* node, const node::Promotion& promotion,
                   const HttpReply& reply) {
   if (!Leads(*node)) return reply(PromoteRefusal(errors::NotLeader()));
   node->Promote(promotion,
@@ -66,7 +66,7 @@ void RunPromotion(server::Node* node, const server::Promotion& promotion,
 
 // The follower may have applied a login or a grant before this member, so a
 // token is refused only after catching up.
-void PromoteForRoot(server::Node* node, const server::Promotion& promotion,
+void PromoteForRoot(node::Node* node, const node::Promotion& promotion,
                     const HttpReply& reply) {
   const Status allowed = node->auth()->CheckRoot({.token = promotion.token});
   if (allowed.ok()) return RunPromotion(node, promotion, reply);
@@ -79,7 +79,7 @@ void PromoteForRoot(server::Node* node, const server::Promotion& promotion,
   });
 }
 
-void Promote(server::Node* node, std::string_view prefix,
+void Promote(node::Node* node, std::string_view prefix,
              const HttpRequest& request, const HttpReply& send) {
   if (request.method != "POST") return send(MethodNotAllowed("POST"));
   const HttpReply reply = [node, send](HttpResponse response) {
@@ -95,14 +95,14 @@ void Promote(server::Node* node, std::string_view prefix,
   if (prefix == kCheckPromotionPath) {
     return RunPromotion(node, {.id = MemberId(*id), .check_only = true}, reply);
   }
-  server::Promotion promotion = {.id = MemberId(*id)};
+  node::Promotion promotion = {.id = MemberId(*id)};
   if (const std::string* const token = request.Find("Authorization")) {
     promotion.token = WithoutBearer(*token);
   }
   PromoteForRoot(node, promotion, reply);
 }
 
-HttpRoute PromoteRoute(server::Node* node, std::string_view prefix) {
+HttpRoute PromoteRoute(node::Node* node, std::string_view prefix) {
   return WholeBodyRoute(
       std::string(prefix), kMaxBodyBytes,
       [node, prefix](const HttpRequest& request, const std::string&,
@@ -122,7 +122,7 @@ HttpResponse LeaseRefusal(const Status& status) {
   return TextError(400, status.message());
 }
 
-void RenewLease(server::Node* node, const HttpRequest& request,
+void RenewLease(node::Node* node, const HttpRequest& request,
                 std::string_view body, const HttpReply& reply) {
   etcdserverpb::LeaseKeepAliveRequest message;
   if (request.method != "POST") return reply(MethodNotAllowed("POST"));
@@ -155,7 +155,7 @@ bool ParseTimeToLive(std::string_view body,
 }
 
 HttpResponse TimeToLiveAnswer(int64_t id,
-                              const server::LeaseDescription& lease) {
+                              const node::LeaseDescription& lease) {
   etcdserverpb::LeaseTimeToLiveResponse response;
   response.mutable_header();
   response.set_id(id);
@@ -167,7 +167,7 @@ HttpResponse TimeToLiveAnswer(int64_t id,
   return Protobuf(std::move(wrapped));
 }
 
-void LeaseTimeToLive(server::Node* node, const HttpRequest& request,
+void LeaseTimeToLive(node::Node* node, const HttpRequest& request,
                      std::string_view body, const HttpReply& reply) {
   etcdserverpb::LeaseTimeToLiveRequest message;
   if (request.method != "POST") return reply(MethodNotAllowed("POST"));
@@ -178,14 +178,14 @@ void LeaseTimeToLive(server::Node* node, const HttpRequest& request,
   const int64_t id = message.id();
   node->DescribeLease(
       LeaseId(id), message.keys(),
-      [id, reply](const StatusOr<server::LeaseDescription>& lease) {
+      [id, reply](const StatusOr<node::LeaseDescription>& lease) {
         reply(lease.ok() ? TimeToLiveAnswer(id, *lease)
                          : LeaseRefusal(lease.status()));
       });
 }
 
 // Encodes `result` as Go encodes a HashKVResponse in JSON.
-std::string EncodeHash(const server::Node& node,
+std::string EncodeHash(const node::Node& node,
                        const engine::HashKvResult& result) {
   std::string json =
       R"({"header":{"cluster_id":)" +
@@ -202,7 +202,7 @@ std::string EncodeHash(const server::Node& node,
   return json + "}";
 }
 
-void HashKv(server::Node* node, Loop* worker, const HttpRequest& request,
+void HashKv(node::Node* node, Loop* worker, const HttpRequest& request,
             std::string_view body, const HttpReply& reply) {
   if (request.method != "GET") return reply(MethodNotAllowed("GET"));
   // Members before 3.4.28 and 3.5.10 do not send their cluster's id.
@@ -245,7 +245,7 @@ HttpRoute BodilessGetRoute(std::string path,
 }
 
 // etcd 3.4 does not have this path. The read is linearizable.
-void DowngradeEnabled(server::Node* node, const HttpRequest& request,
+void DowngradeEnabled(node::Node* node, const HttpRequest& request,
                       const HttpReply& reply) {
   if (node->level() < Level::V3_5()) {
     return reply(PageNotFound());
@@ -264,7 +264,7 @@ void DowngradeEnabled(server::Node* node, const HttpRequest& request,
 
 }  // namespace
 
-std::vector<HttpRoute> MemberRoutes(server::Node* node, Loop* worker) {
+std::vector<HttpRoute> MemberRoutes(node::Node* node, Loop* worker) {
   return {
       WholeBodyRoute("/downgrade/enabled", kMaxBodyBytes,
                      [node](const HttpRequest& request, const std::string&,

@@ -23,6 +23,6 @@ inline constexpr std::string_view kCheckPromotionPath =
 // /members/promote/ID, /members/hashkv, /downgrade/enabled, /leases and
 // /leases/internal. `node` outlives them, as does the worker, where hashes are
 // computed. Thread-safe.
-std::vector<HttpRoute> MemberRoutes(server::Node* node, Loop* worker);
+std::vector<HttpRoute> MemberRoutes(node::Node* node, Loop* worker);
 
 }  // namespace strata::rpc::peer

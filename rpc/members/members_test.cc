@@ -217,7 +217,7 @@ TEST_F(JoinTest, AnAddedMemberMustNotFoundACluster) {
 
 TEST_F(JoinTest, AFounderIsRefusedOnlyIfTheClusterHasRemovedIt) {
   cluster_id_ =
-      HexId(server::MakeClusterId({MemberId(7), MemberId(2)}).value());
+      HexId(node::MakeClusterId({MemberId(7), MemberId(2)}).value());
   members_ = R"([{"id":7,"peerURLs":["http://a:1"],"name":"a"}])";
   EXPECT_EQ(CheckNotStartedBefore(client_.get(), request_), Status::Ok());
   members_ = R"([{"id":7,"peerURLs":["http://a:1"],"name":"a",)"
@@ -251,7 +251,7 @@ TEST_F(JoinTest, AMemberIsAskedAtEachOfItsUrls) {
   const auto transport = PeerTransport::New(Logger::Null());
   transport->Identify({.member = MemberId(2), .cluster = ClusterId(0xc1)});
   transport->SetPeer(MemberId(1), {"http://127.0.0.1:9", url_});
-  std::promise<StatusOr<server::MemberRelease>> version;
+  std::promise<StatusOr<node::MemberRelease>> version;
   NewLeaderClient(transport.get())->Release(MemberId(1), [&](auto said) {
     version.set_value(std::move(said));
   });

@@ -12,9 +12,9 @@
 namespace strata::rpc::peer {
 namespace {
 
-using server::rejoin::Admission;
-using server::rejoin::Application;
-using server::rejoin::PeerState;
+using node::rejoin::Admission;
+using node::rejoin::Application;
+using node::rejoin::PeerState;
 
 constexpr uint64_t kMaxApplicationBytes = 64 << 10;
 constexpr Duration kDescribeTimeout = std::chrono::seconds(2);
@@ -33,7 +33,7 @@ HttpRoute MakeRejoinRoute(
         if (request.method != "POST") {
           return reply({.status = 405, .headers = {{"Allow", "GET, POST"}}});
         }
-        const auto application = server::rejoin::DecodeApplication(body);
+        const auto application = node::rejoin::DecodeApplication(body);
         if (application.ok()) return apply(*application, request.tls, reply);
         reply({.status = 400, .body = application.status().message() + "\n"});
       });
@@ -44,11 +44,11 @@ Status UnexpectedResponse(const HttpResponse& response) {
                           ": " + Printable(response.body));
 }
 
-class HttpRejoinNetwork final : public server::rejoin::Network {
+class HttpRejoinNetwork final : public node::rejoin::Network {
  public:
   explicit HttpRejoinNetwork(HttpClient* client) : client_(client) {}
 
-  void Describe(const server::rejoin::Urls& member,
+  void Describe(const node::rejoin::Urls& member,
                 std::function<void(StatusOr<PeerState>)> done) override {
     FetchFromAny(
         client_, member,
@@ -59,11 +59,11 @@ class HttpRejoinNetwork final : public server::rejoin::Network {
           if (response->status != 200) {
             return done(UnexpectedResponse(*response));
           }
-          done(server::rejoin::DecodePeerState(response->body));
+          done(node::rejoin::DecodePeerState(response->body));
         });
   }
 
-  void Apply(const server::rejoin::Urls& leader, const Application& application,
+  void Apply(const node::rejoin::Urls& leader, const Application& application,
              std::function<void(StatusOr<Admission>)> done) override {
     FetchFromAny(
         client_, leader,
@@ -83,7 +83,7 @@ class HttpRejoinNetwork final : public server::rejoin::Network {
           if (response->status != 200) {
             return done(UnexpectedResponse(*response));
           }
-          done(server::rejoin::DecodeAdmission(response->body));
+          done(node::rejoin::DecodeAdmission(response->body));
         });
   }
 
@@ -93,7 +93,7 @@ class HttpRejoinNetwork final : public server::rejoin::Network {
 
 }  // namespace
 
-HttpRoute RejoinRoute(server::rejoin::Rejoin* rejoin, bool tls_verifies_peers) {
+HttpRoute RejoinRoute(node::rejoin::Rejoin* rejoin, bool tls_verifies_peers) {
   return MakeRejoinRoute(
       [rejoin](const HttpReply& reply) {
         rejoin->Describe([reply](const PeerState& state) {
@@ -109,23 +109,23 @@ HttpRoute RejoinRoute(server::rejoin::Rejoin* rejoin, bool tls_verifies_peers) {
       });
 }
 
-HttpRoute RejoinDisabledRoute(server::Node* node) {
+HttpRoute RejoinDisabledRoute(node::Node* node) {
   return MakeRejoinRoute(
       [node](const HttpReply& reply) {
-        reply(JsonResponse(Encode(server::rejoin::DescribeNode(*node))));
+        reply(JsonResponse(Encode(node::rejoin::DescribeNode(*node))));
       },
       [](const Application&, bool, const HttpReply& reply) {
         reply(JsonResponse(Encode(
-            StatusOr<Admission>(server::rejoin::RejoinDisabledError()))));
+            StatusOr<Admission>(node::rejoin::RejoinDisabledError()))));
       });
 }
 
-std::vector<HttpRoute> WaitingRoutes(server::rejoin::Rejoin* rejoin) {
+std::vector<HttpRoute> WaitingRoutes(node::rejoin::Rejoin* rejoin) {
   const auto dialed = [rejoin](const HttpRequest& request,
                                const std::shared_ptr<HttpSink>& sink) {
     const auto sender = SenderOf(request);
     if (sender || request.Find("X-Server-From") != nullptr) {
-      rejoin->Dialed(sender ? sender->urls : server::rejoin::Urls());
+      rejoin->Dialed(sender ? sender->urls : node::rejoin::Urls());
     }
     return ReplyNow(sink, {.status = 503, .body = "waiting to rejoin\n"});
   };
@@ -134,7 +134,7 @@ std::vector<HttpRoute> WaitingRoutes(server::rejoin::Rejoin* rejoin) {
           {.path = "/raft/", .max_body_bytes = UINT64_MAX, .open = dialed}};
 }
 
-std::unique_ptr<server::rejoin::Network> NewRejoinNetwork(HttpClient* client) {
+std::unique_ptr<node::rejoin::Network> NewRejoinNetwork(HttpClient* client) {
   return std::make_unique<HttpRejoinNetwork>(client);
 }
 

@@ -18,13 +18,13 @@ namespace strata::rpc::peer {
 inline constexpr std::string_view kRejoinPath = "/members/rejoin";
 
 // `tls_verifies_peers`: every TLS connection has shown a trusted certificate.
-HttpRoute RejoinRoute(server::rejoin::Rejoin* rejoin, bool tls_verifies_peers);
+HttpRoute RejoinRoute(node::rejoin::Rejoin* rejoin, bool tls_verifies_peers);
 // For a member without --auto-rejoin, which refuses all applications.
-HttpRoute RejoinDisabledRoute(server::Node* node);
+HttpRoute RejoinDisabledRoute(node::Node* node);
 // For a member that runs no node yet. Raft's paths reveal which members dial
 // it.
-std::vector<HttpRoute> WaitingRoutes(server::rejoin::Rejoin* rejoin);
+std::vector<HttpRoute> WaitingRoutes(node::rejoin::Rejoin* rejoin);
 
-std::unique_ptr<server::rejoin::Network> NewRejoinNetwork(HttpClient* client);
+std::unique_ptr<node::rejoin::Network> NewRejoinNetwork(HttpClient* client);
 
 }  // namespace strata::rpc::peer

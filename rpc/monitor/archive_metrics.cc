@@ -6,7 +6,7 @@
 
 namespace strata::rpc {
 
-std::string ArchiveMetricsText(const server::ArchiveStats& stats) {
+std::string ArchiveMetricsText(const node::ArchiveStats& stats) {
   const auto seconds = [](int64_t nanoseconds) {
     return static_cast<double>(nanoseconds) / 1e9;
   };

@@ -8,6 +8,6 @@ namespace strata::rpc {
 
 // The strata_archive_* metrics, in Prometheus' text format. A member without an
 // archive passes a default value, and reports zeros.
-std::string ArchiveMetricsText(const server::ArchiveStats& stats);
+std::string ArchiveMetricsText(const node::ArchiveStats& stats);
 
 }  // namespace strata::rpc

@@ -54,7 +54,7 @@ HistogramValue ValueOf(std::span<const double> bounds,
 // Wraps the reply of a unary call to record its outcome.
 struct Watched {
   CallStats* stats;
-  server::SlowLog* slow_log;
+  node::SlowLog* slow_log;
   Level level;
   Time began;
   uint64_t request_bytes;
@@ -78,7 +78,7 @@ struct Watched {
 // Counts a stream's sent messages and its end, by the handler or the client.
 class CountingSink : public ForwardingSink {
  public:
-  CountingSink(CallStats* stats, const server::SlowLog* clock, Level level,
+  CountingSink(CallStats* stats, const node::SlowLog* clock, Level level,
                std::shared_ptr<StreamSink> sink)
       : ForwardingSink(std::move(sink)),
         stats_(stats),
@@ -107,7 +107,7 @@ class CountingSink : public ForwardingSink {
 
  private:
   CallStats* const stats_;
-  const server::SlowLog* const clock_;
+  const node::SlowLog* const clock_;
   const Level level_;
   const Time began_;
   std::atomic<bool> ended_ = false;
@@ -212,7 +212,7 @@ std::vector<UnaryMethod> CallObserver::Observe(
   for (UnaryMethod& method : methods) {
     CallStats* const stats = Add(method.path);
     method.call = [this, stats, call = std::move(method.call)](
-                      const server::Credentials& credentials,
+                      const node::Credentials& credentials,
                       std::string_view request, google::protobuf::Arena* arena,
                       Reply reply) {
       Count(&stats->started);

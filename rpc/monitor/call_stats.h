@@ -86,7 +86,7 @@ class CallObserver {
  private:
   CallStats* Add(std::string_view path);
 
-  server::SlowLog slow_log_;
+  node::SlowLog slow_log_;
   const Level level_;
   std::vector<std::unique_ptr<CallStats>> stats_;
 };

@@ -24,8 +24,8 @@ namespace {
 
 using Labels = Families::Labels;
 
-void AddMember(server::Node* node, Families* out) {
-  const server::ReplicatorStatus raft = node->replication();
+void AddMember(node::Node* node, Families* out) {
+  const node::ReplicatorStatus raft = node->replication();
   const snapshot::Membership membership = node->membership();
   const auto self = membership.members.find(node->member_id());
   const std::string& version = membership.cluster_version;
@@ -60,7 +60,7 @@ void AddMember(server::Node* node, Families* out) {
       node->auth()->store().revision());
   out->Family("etcd_debugging_server_alarms", "1 for each active alarm.",
               MetricType::kGauge);
-  for (const server::AlarmRecord& alarm : node->alarms()) {
+  for (const node::AlarmRecord& alarm : node->alarms()) {
     const auto type = static_cast<etcdserverpb::AlarmType>(alarm.type);
     out->Sample(1, {{"alarm_type", etcdserverpb::AlarmType_Name(type)},
                     {"server_id", HexId(alarm.member.value())}});
@@ -68,7 +68,7 @@ void AddMember(server::Node* node, Families* out) {
 }
 
 // Metrics that stay 0 unless the cluster has several members.
-void AddCluster(const server::NodeStats& stats, Families* out) {
+void AddCluster(const node::NodeStats& stats, Families* out) {
   out->Gauge("strata_clock_skew_seconds",
              "How far this member's clock is ahead of the majority's or "
              "PostgreSQL's; negative if behind.",
@@ -105,7 +105,7 @@ void AddCluster(const server::NodeStats& stats, Families* out) {
                  stats.received_sync);
 }
 
-void AddRequests(const server::NodeStats& stats, Families* out) {
+void AddRequests(const node::NodeStats& stats, Families* out) {
   out->Gauge("etcd_server_proposals_pending", "Number of proposals in flight.",
              stats.proposals_pending);
   out->Counter("etcd_server_proposals_failed_total",
@@ -129,12 +129,12 @@ void AddRequests(const server::NodeStats& stats, Families* out) {
                  "TTLs of granted leases, in seconds.", stats.lease_ttl);
 }
 
-void AddTimes(const server::RequestTimes& times, Families* out) {
+void AddTimes(const node::RequestTimes& times, Families* out) {
   const auto truth = [](bool ok) { return ok ? "true" : "false"; };
   out->Family("etcd_server_apply_duration_seconds",
               "Latency of applying a committed request to the store.",
               MetricType::kHistogram);
-  for (const server::RequestTimes::Value& value : times.Applied()) {
+  for (const node::RequestTimes::Value& value : times.Applied()) {
     out->AddHistogram(value.took, {{"op", std::string(value.kind)},
                                    {"success", truth(value.ok)},
                                    {"version", "v3"}});
@@ -148,7 +148,7 @@ void AddTimes(const server::RequestTimes& times, Families* out) {
 }
 
 // Durations as clients see them. Reads bypass the log and are timed separately.
-void AddDurations(const server::RequestTimes& times, const CallObserver* calls,
+void AddDurations(const node::RequestTimes& times, const CallObserver* calls,
                   Families* out) {
   out->Family("etcd_server_request_duration_seconds",
               "Request latency in the server, by request type.",
@@ -158,7 +158,7 @@ void AddDurations(const server::RequestTimes& times, const CallObserver* calls,
     out->AddHistogram(took, {{"success", ok ? "true" : "false"},
                              {"type", std::string(type)}});
   };
-  for (const server::RequestTimes::Value& value : times.Proposed()) {
+  for (const node::RequestTimes::Value& value : times.Proposed()) {
     add(value.kind, value.ok, value.took);
   }
   for (const bool ok : {false, true}) {
@@ -169,7 +169,7 @@ void AddDurations(const server::RequestTimes& times, const CallObserver* calls,
   }
 }
 
-void AddKeys(const engine::StoreStats& store, server::Node* node,
+void AddKeys(const engine::StoreStats& store, node::Node* node,
              Families* out) {
   const std::pair<const char*, uint64_t> counts[] = {{"range", store.ranges},
                                                      {"put", store.puts},
@@ -218,7 +218,7 @@ void AddKeys(const engine::StoreStats& store, server::Node* node,
                  "Latency of Maintenance.HashKV.", store.hash_revision);
 }
 
-void AddDisk(const server::NodeStats& stats, server::Node* node,
+void AddDisk(const node::NodeStats& stats, node::Node* node,
              Families* out) {
   const engine::BackendSizes sizes = node->store()->Sizes();
   out->Histogram("etcd_disk_wal_fsync_duration_seconds",
@@ -366,7 +366,7 @@ void AddFeatures(const std::vector<FeatureGate>& features, Families* out) {
   }
 }
 
-void AddStorageSettings(const server::StorageSettings& settings,
+void AddStorageSettings(const node::StorageSettings& settings,
                         Families* out) {
   out->Family("strata_storage_settings",
               "Always 1; the labels are the storage options in force.",
@@ -381,7 +381,7 @@ void AddStorageSettings(const server::StorageSettings& settings,
                   {"mlock", settings.mlock}});
 }
 
-void AddOurOwn(const server::NodeStats& stats, server::Node* node,
+void AddOurOwn(const node::NodeStats& stats, node::Node* node,
                Families* out) {
   AddStorageSettings(node->storage_settings(), out);
   const engine::ScrubStats scrub = node->store()->scrub_stats();
@@ -410,7 +410,7 @@ void AddOurOwn(const server::NodeStats& stats, server::Node* node,
              "Free space in bytes that readers of older states still pin.",
              node->store()->Sizes().pending_bytes);
   out->Gauge("strata_quota_used_bytes", "Bytes that count toward the quota.",
-             server::QuotaRoom::Used(*node->store()));
+             node::QuotaRoom::Used(*node->store()));
   out->Gauge("strata_backend_compression_saved_bytes",
              "Bytes that compression saves; they count toward the quota.",
              node->store()->Sizes().saved_bytes);
@@ -509,7 +509,7 @@ void AddProcess(Families* out) {
 
 std::string MetricsText(const MetricsSources& sources) {
   Families families;
-  const server::NodeStats stats = sources.node->stats();
+  const node::NodeStats stats = sources.node->stats();
   AddMember(sources.node, &families);
   AddCluster(stats, &families);
   AddRequests(stats, &families);

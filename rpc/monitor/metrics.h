@@ -24,7 +24,7 @@ struct FeatureGate {
 
 // Where the metrics are read from. All sources outlive their use.
 struct MetricsSources {
-  server::Node* node = nullptr;
+  node::Node* node = nullptr;
   const CallObserver* calls = nullptr;
   const ClientRequests* client_requests = nullptr;  // null: omitted
   std::function<HealthCounts()> health = nullptr;   // null: omitted

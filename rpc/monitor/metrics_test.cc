@@ -172,7 +172,7 @@ TEST(CallStatsTest, HandlingTimes) {
   Status answer;
   const auto methods = calls.Observe(std::vector<UnaryMethod>{
       {.path = "/etcdserverpb.KV/Put",
-       .call = [&](const server::Credentials&, std::string_view,
+       .call = [&](const node::Credentials&, std::string_view,
                    google::protobuf::Arena*, const Reply& reply) {
          world.RunFor(takes);
          if (!answer.ok()) return reply(answer);

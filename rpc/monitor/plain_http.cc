@@ -37,9 +37,9 @@ bool TakesGzip(const HttpRequest& request) {
 
 // Returns /health's reason for the first alarm that is not excluded, if any.
 std::optional<std::string> AlarmReason(
-    const std::vector<server::AlarmRecord>& alarms,
+    const std::vector<node::AlarmRecord>& alarms,
     const std::set<std::string>& excluded) {
-  for (const server::AlarmRecord& alarm : alarms) {
+  for (const node::AlarmRecord& alarm : alarms) {
     const auto type = static_cast<etcdserverpb::AlarmType>(alarm.type);
     const std::string name = etcdserverpb::AlarmType_Name(type);
     if (excluded.contains(name)) continue;
@@ -102,7 +102,7 @@ std::vector<HttpRoute> PlainHttp::MetricsRoutes() {
     };
   };
   const Check no_corruption = [this](const auto& done) {
-    for (const server::AlarmRecord& alarm : options_.node->alarms()) {
+    for (const node::AlarmRecord& alarm : options_.node->alarms()) {
       if (alarm.type == etcdserverpb::CORRUPT) {
         return done(DataLossError("alarm activated: CORRUPT"));
       }
@@ -179,7 +179,7 @@ void PlainHttp::ServeHealth(const HttpRequest& request,
   if (const Status progress = CheckProgress(); !progress.ok()) {
     return AnswerHealth(progress.message(), reply);
   }
-  const server::ReplicatorStatus log = options_.node->replication();
+  const node::ReplicatorStatus log = options_.node->replication();
   if (log.leader == MemberId(0)) {
     return AnswerHealth(
         log.trouble.ok() ? "RAFT NO LEADER" : log.trouble.message(), reply);
@@ -369,7 +369,7 @@ std::string PlainHttp::VersionText() const {
 }
 
 std::string PlainHttp::DebugVars() const {
-  const server::ReplicatorStatus raft = options_.node->replication();
+  const node::ReplicatorStatus raft = options_.node->replication();
   const std::string self = HexId(options_.node->member_id().value());
   const bool leads = raft.leader == options_.node->member_id();
   const Json status = {{"id", self},

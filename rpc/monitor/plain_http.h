@@ -17,7 +17,7 @@
 namespace strata::rpc {
 
 struct PlainHttpOptions {
-  server::Node* node = nullptr;
+  node::Node* node = nullptr;
   Loop* loop = nullptr;  // times the checks
   // Runs the checks' reads and the scrapes, which may wait for the disk, so
   // that the HTTP threads never do. Null: they run on the caller's thread.

@@ -12,8 +12,8 @@
 namespace strata::rpc {
 namespace {
 
-using server::PrefixLimit;
-using server::PrefixUsage;
+using node::PrefixLimit;
+using node::PrefixUsage;
 
 constexpr size_t kLimitedSeries = 100;
 constexpr size_t kLargestSeries = 20;
@@ -32,7 +32,7 @@ struct PrefixSeries {
   }
 };
 
-std::vector<PrefixSeries> ChooseSeries(server::UsageReport report,
+std::vector<PrefixSeries> ChooseSeries(node::UsageReport report,
                                        bool with_largest) {
   std::ranges::stable_sort(report.limited, std::greater<>(),
                            &PrefixUsage::used_bytes);
@@ -57,7 +57,7 @@ std::vector<PrefixSeries> ChooseSeries(server::UsageReport report,
 
 }  // namespace
 
-std::string PrefixMetricsText(server::Node* node) {
+std::string PrefixMetricsText(node::Node* node) {
   const std::vector<PrefixSeries> series =
       ChooseSeries(node->tenants()->Glance(), !node->auth()->store().enabled());
   Families out;

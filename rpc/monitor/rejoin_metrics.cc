@@ -6,9 +6,9 @@
 
 namespace strata::rpc {
 
-std::string RejoinMetricsText(const server::rejoin::Progress* progress) {
-  using server::rejoin::kStepNames;
-  const server::rejoin::Progress idle;
+std::string RejoinMetricsText(const node::rejoin::Progress* progress) {
+  using node::rejoin::kStepNames;
+  const node::rejoin::Progress idle;
   if (progress == nullptr) progress = &idle;
   Families out;
   out.Gauge("strata_rejoin_in_progress",
@@ -19,7 +19,7 @@ std::string RejoinMetricsText(const server::rejoin::Progress* progress) {
              "Number of steps of --auto-rejoin that this process has taken.",
              MetricType::kCounter);
   for (size_t i = 0; i < kStepNames.size(); ++i) {
-    const auto step = static_cast<server::rejoin::Step>(i);
+    const auto step = static_cast<node::rejoin::Step>(i);
     out.Sample(static_cast<double>(progress->Count(step)),
                {{"step", std::string(kStepNames[i])}});
   }

@@ -15,12 +15,12 @@ namespace {
 
 // The entries of a new member at `level`, and a put.
 raft::Message FirstEntries(Level level, raft::MessageType type) {
-  server::NodeOptions member;
+  node::NodeOptions member;
   member.name = "a";
   member.advertise_client_urls = {"http://a:1", "http://a:2"};
   std::vector<etcdserverpb::InternalRaftRequest> requests = {
-      server::SelfAttributesRequest(level, MemberId(0xab), member),
-      server::ClusterVersionRequest(level, "3.5.0"),
+      node::SelfAttributesRequest(level, MemberId(0xab), member),
+      node::ClusterVersionRequest(level, "3.5.0"),
       {}};
   requests.back().mutable_put()->set_key("k");
   raft::Message message = Append(1, 2, 0);

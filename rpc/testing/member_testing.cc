@@ -16,9 +16,9 @@ namespace {
 
 constexpr auto kPatience = std::chrono::seconds(10);
 
-server::NodeOptions OptionsFor(Level level) {
+node::NodeOptions OptionsFor(Level level) {
   const auto* info = testing::UnitTest::GetInstance()->current_test_info();
-  server::NodeOptions options;
+  node::NodeOptions options;
   options.data_dir = JoinPath(testing::TempDir(),
                               std::string(info->name()) + level.ToString());
   options.level = level;
@@ -33,7 +33,7 @@ server::NodeOptions OptionsFor(Level level) {
 
 TestMember::TestMember(Level level) {
   auto node =
-      server::Node::Open(OptionsFor(level), {.env = Env::Posix(),
+      node::Node::Open(OptionsFor(level), {.env = Env::Posix(),
                                              .loop = loop_.get(),
                                              .flusher = flusher_.get(),
                                              .background = background_.get(),

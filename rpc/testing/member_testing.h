@@ -19,7 +19,7 @@ class TestMember {
   explicit TestMember(Level level);
   ~TestMember();  // stops it
 
-  server::Node* node() { return node_.get(); }
+  node::Node* node() { return node_.get(); }
   Services* services() { return services_.get(); }
   Loop* worker() { return worker_.get(); }
   Loop* hasher() { return hasher_.get(); }
@@ -29,7 +29,7 @@ class TestMember {
   std::unique_ptr<Loop> flusher_ = NewThreadedLoop("flusher");
   std::unique_ptr<Loop> background_ = NewThreadedLoop("background");
   std::unique_ptr<Loop> worker_ = NewThreadedLoop("worker");
-  std::unique_ptr<server::Node> node_;
+  std::unique_ptr<node::Node> node_;
   std::unique_ptr<Loop> claims_ = NewThreadedLoop("claims");
   std::unique_ptr<Loop> hasher_ = NewThreadedLoop("hasher");
   std::unique_ptr<Services> services_;

@@ -17,10 +17,10 @@ line::Outcome TakeArchiveBase(Context& context, Duration wait) {
   }
   const std::string endpoint = context.client.endpoints.front();
   const Patience patience(wait);
-  server::BaseCall call;
+  node::BaseCall call;
   do {
     const StatusOr<std::string> bytes =
-        context.CallBytes(server::kTakeBaseMethod, call.Encode(), {});
+        context.CallBytes(node::kTakeBaseMethod, call.Encode(), {});
     if (bytes.status().code() == Code::kUnimplemented) {
       return FailedPreconditionError(
           endpoint +
@@ -28,7 +28,7 @@ line::Outcome TakeArchiveBase(Context& context, Duration wait) {
           "standby, etcd or an older Strata");
     }
     RETURN_IF_ERROR(bytes.status());
-    ASSIGN_OR_RETURN(call, server::BaseCall::Decode(*bytes));
+    ASSIGN_OR_RETURN(call, node::BaseCall::Decode(*bytes));
   } while (call.timeline.empty() && patience.Pause());
   if (call.timeline.empty()) {
     return UnavailableError(endpoint +

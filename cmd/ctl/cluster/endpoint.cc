@@ -33,13 +33,13 @@ StatusOr<etcdserverpb::StatusResponse> ExtendedStatus(
   constexpr std::string_view kMethod = "/etcdserverpb.Maintenance/Status";
   std::string request;
   if (strata_version) {
-    wire::AppendUint(&request, server::StatusExtension::kVersionField, 1);
+    wire::AppendUint(&request, node::StatusExtension::kVersionField, 1);
   }
   ASSIGN_OR_RETURN(const std::string bytes,
                    context.CallBytes(kMethod, request, {.endpoint = endpoint}));
   ASSIGN_OR_RETURN(auto status,
                    ParseResponse<etcdserverpb::StatusResponse>(kMethod, bytes));
-  const auto extension = server::StatusExtension::Of(bytes);
+  const auto extension = node::StatusExtension::Of(bytes);
   if (strata_version) {
     status.set_version(
         extension.version.empty() ? "unknown" : Printable(extension.version));

@@ -39,9 +39,9 @@ line::Outcome RunInSession(Context& context,
 
 void NoteQuotaOfOlderServers(Context& context) {
   const auto bytes =
-      CallTenants(context, server::kGetUsageMethod,
-                  std::string(server::UsageReport::kQuickRequest), {});
-  const auto report = server::UsageReport::Decode(bytes.ok() ? *bytes : "");
+      CallTenants(context, node::kGetUsageMethod,
+                  std::string(node::UsageReport::kQuickRequest), {});
+  const auto report = node::UsageReport::Decode(bytes.ok() ? *bytes : "");
   if (!report.ok() || report->quota_bytes == 0 || report->kept_bytes == 0)
     return;
   const uint64_t all = report->quota_used_bytes + report->kept_bytes;

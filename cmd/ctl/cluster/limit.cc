@@ -18,41 +18,41 @@ namespace {
 struct LimitFlags {
   std::string prefix;
   std::string caller;
-  server::PrefixLimit of_prefix;
-  server::CallerLimits of_caller;
+  node::PrefixLimit of_prefix;
+  node::CallerLimits of_caller;
   bool report_only = false;
 };
 
-StatusOr<server::Limits> FetchLimits(Context& context,
+StatusOr<node::Limits> FetchLimits(Context& context,
                                      const std::string& endpoint = "") {
   ASSIGN_OR_RETURN(const std::string bytes,
-                   CallTenants(context, server::kGetLimitsMethod, "",
+                   CallTenants(context, node::kGetLimitsMethod, "",
                                {.endpoint = endpoint}));
-  return server::Limits::Decode(bytes);
+  return node::Limits::Decode(bytes);
 }
 
-Status ChangeLimits(Context& context, const server::LimitChange& change) {
-  return CallTenants(context, server::kSetLimitsMethod, change.Encode(), {})
+Status ChangeLimits(Context& context, const node::LimitChange& change) {
+  return CallTenants(context, node::kSetLimitsMethod, change.Encode(), {})
       .status();
 }
 
 // The one limit that the flags describe.
-StatusOr<server::Limits> NamedLimit(const Context& context, LimitFlags flags) {
+StatusOr<node::Limits> NamedLimit(const Context& context, LimitFlags flags) {
   if (!context.arguments.empty() ||
       flags.prefix.empty() == flags.caller.empty()) {
     return InvalidArgumentError(
         "name either --prefix PREFIX or --caller CALLER, and no arguments");
   }
-  if (flags.prefix.empty() && flags.of_prefix != server::PrefixLimit()) {
+  if (flags.prefix.empty() && flags.of_prefix != node::PrefixLimit()) {
     return InvalidArgumentError("--bytes and --keys limit a --prefix");
   }
-  if (flags.caller.empty() && flags.of_caller != server::CallerLimits()) {
+  if (flags.caller.empty() && flags.of_caller != node::CallerLimits()) {
     return InvalidArgumentError(
         "--requests-per-second, --written-bytes-per-second, "
         "--read-bytes-per-second, --watchers and --leases limit a --caller");
   }
   flags.of_prefix.report_only = flags.of_caller.report_only = flags.report_only;
-  server::Limits limits;
+  node::Limits limits;
   if (!flags.prefix.empty()) limits.prefixes[flags.prefix] = flags.of_prefix;
   if (!flags.caller.empty()) limits.callers[flags.caller] = flags.of_caller;
   return limits;
@@ -73,9 +73,9 @@ std::string DoubtAboutKeys(Context& context, const std::string& prefix) {
 }
 
 line::Outcome SetLimit(Context& context, const LimitFlags& flags) {
-  const StatusOr<server::Limits> limit = NamedLimit(context, flags);
+  const StatusOr<node::Limits> limit = NamedLimit(context, flags);
   const Status valid =
-      limit.ok() ? server::LimitChange{.set = *limit}.Check() : limit.status();
+      limit.ok() ? node::LimitChange{.set = *limit}.Check() : limit.status();
   if (!valid.ok()) return line::Outcome::BadArguments(valid.message());
   RETURN_IF_ERROR(ChangeLimits(context, {.set = *limit}));
   context.output->Say(
@@ -93,10 +93,10 @@ line::Outcome SetLimit(Context& context, const LimitFlags& flags) {
 }
 
 line::Outcome RemoveLimit(Context& context, const LimitFlags& flags) {
-  const StatusOr<server::Limits> limit = NamedLimit(context, flags);
+  const StatusOr<node::Limits> limit = NamedLimit(context, flags);
   if (!limit.ok()) return line::Outcome::BadArguments(limit.status().message());
   const std::string name = TenantName(flags.prefix + flags.caller);
-  ASSIGN_OR_RETURN(const server::Limits before, FetchLimits(context));
+  ASSIGN_OR_RETURN(const node::Limits before, FetchLimits(context));
   // Even if this member lacks it: another may have it.
   RETURN_IF_ERROR(ChangeLimits(context, {.remove = *limit}));
   if (!before.prefixes.contains(flags.prefix) &&
@@ -108,7 +108,7 @@ line::Outcome RemoveLimit(Context& context, const LimitFlags& flags) {
   return {};
 }
 
-void PrintLimits(const Context& context, const server::Limits& limits,
+void PrintLimits(const Context& context, const node::Limits& limits,
                  bool as_json) {
   std::vector<Row> rows;
   JsonWriter json(JsonWriter::Escape::kNeeded);
@@ -133,13 +133,13 @@ line::Outcome ListLimits(Context& context, bool all) {
   if (!context.arguments.empty())
     return line::Outcome::BadArguments("limit list takes no arguments");
   ASSIGN_OR_RETURN(const bool as_json, IsJsonFormat(context));
-  ASSIGN_OR_RETURN(const server::Limits limits, FetchLimits(context));
+  ASSIGN_OR_RETURN(const node::Limits limits, FetchLimits(context));
   PrintLimits(context, limits, as_json);
   if (!all) return {};
   ASSIGN_OR_RETURN(const auto endpoints, Endpoints(context, all));
   bool agree = true;
   for (const std::string& endpoint : endpoints) {
-    const StatusOr<server::Limits> other = FetchLimits(context, endpoint);
+    const StatusOr<node::Limits> other = FetchLimits(context, endpoint);
     if (other.ok() && *other == limits) continue;
     agree = false;
     *context.err
@@ -158,8 +158,8 @@ line::Outcome SyncLimits(Context& context) {
     return line::Outcome::BadArguments(
         "limit sync takes no arguments, and one member as --endpoints");
   }
-  ASSIGN_OR_RETURN(const server::Limits limits, FetchLimits(context));
-  if (limits == server::Limits()) {
+  ASSIGN_OR_RETURN(const node::Limits limits, FetchLimits(context));
+  if (limits == node::Limits()) {
     return FailedPreconditionError(
         "this member has no limits, so all would be lost; name a member that "
         "has them, or use `limit remove`");

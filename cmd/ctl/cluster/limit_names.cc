@@ -54,14 +54,14 @@ std::string DoubtAboutPrefix(std::string_view prefix) {
 }
 
 std::string DoubtAboutCaller(Context& context, std::string_view caller) {
-  if (caller == server::kEveryCaller) return "";
+  if (caller == node::kEveryCaller) return "";
   const std::string name(caller.substr(caller.find(':') + 1));
   if (name.contains('*')) {
     return "a name is no pattern; for all callers, use --caller '*'";
   }
-  if (caller.starts_with(server::kUserCaller))
+  if (caller.starts_with(node::kUserCaller))
     return DoubtAboutUser(context, name);
-  if (!caller.starts_with(server::kHostCaller)) return "";
+  if (!caller.starts_with(node::kHostCaller)) return "";
   if (!IsPrintedAddress(name)) {
     return "a host is one IP address, as `" + context.program +
            " usage` prints it; a name or a network matches no caller";

@@ -262,7 +262,7 @@ StatusOr<std::string> ListOfMembers(const Survivors& survivors) {
 // The chosen member is last: by then the others have left the old cluster.
 Status OrderRecovery(Context& context, const Survivors& survivors,
                      const Survivor& chosen,
-                     server::rejoin::RecoverRequest order) {
+                     node::rejoin::RecoverRequest order) {
   ASSIGN_OR_RETURN(order.initial_cluster, ListOfMembers(survivors));
   std::vector<std::string> waiting;
   const auto send = [&](const Survivor& survivor) {
@@ -319,9 +319,9 @@ Status AwaitRecovery(Context& context, const Survivors& survivors,
 }
 
 // Nothing in a dry run.
-StatusOr<std::optional<server::rejoin::RecoverRequest>> ConfirmRecovery(
+StatusOr<std::optional<node::rejoin::RecoverRequest>> ConfirmRecovery(
     Context& context, const RecoverOptions& options, const Survivor& chosen) {
-  using Order = std::optional<server::rejoin::RecoverRequest>;
+  using Order = std::optional<node::rejoin::RecoverRequest>;
   if (!options.keep_revision && !chosen.keeps_history) {
     return FailedPreconditionError(
         chosen.name +
@@ -338,7 +338,7 @@ StatusOr<std::optional<server::rejoin::RecoverRequest>> ConfirmRecovery(
   std::array<char, 8> random = {};
   Random::FillFromSystem(random);
   return Order(
-      server::rejoin::RecoverRequest{.id = HexId(LoadBig64(random.data())),
+      node::rejoin::RecoverRequest{.id = HexId(LoadBig64(random.data())),
                                      .from = chosen.name,
                                      .token = chosen.token,
                                      .skip_revisions = !options.keep_revision});

@@ -14,17 +14,17 @@ namespace strata::ctl {
 namespace {
 
 struct StandbyPromoteOptions {
-  server::PromoteRequest request = {};
+  node::PromoteRequest request = {};
   Duration wait = std::chrono::minutes(10);
 };
 
-StatusOr<server::PromoteResponse> CallPromote(
+StatusOr<node::PromoteResponse> CallPromote(
     Context& context, const StandbyPromoteOptions& options) {
   ASSIGN_OR_RETURN(
       const std::string bytes,
-      context.CallBytes(server::kPromoteMethod, options.request.Encode(),
+      context.CallBytes(node::kPromoteMethod, options.request.Encode(),
                         {.timeout = options.wait}));
-  return server::PromoteResponse::Decode(bytes);
+  return node::PromoteResponse::Decode(bytes);
 }
 
 line::Outcome PromoteStandby(Context& context,
@@ -50,7 +50,7 @@ line::Outcome PromoteStandby(Context& context,
     std::_Exit(static_cast<int>(line::Exit::kInterrupted));
   });
   const Patience patience(options.wait);
-  StatusOr<server::PromoteResponse> response = CallPromote(context, options);
+  StatusOr<node::PromoteResponse> response = CallPromote(context, options);
   if (response.status().code() == Code::kUnimplemented) {
     return FailedPreconditionError(
         endpoint + " is not a standby: it runs without --standby-of");

@@ -24,7 +24,7 @@ struct Probe {
   std::string endpoint = {};
   Status error = {};
   etcdserverpb::StatusResponse status = {};
-  server::StatusExtension extension = {};
+  node::StatusExtension extension = {};
   bool read_failed = false;
 };
 
@@ -38,7 +38,7 @@ Probe ProbeOf(const std::string& endpoint,
   if (!probe.status.ParseFromString(*response)) {
     probe.error = DataLossError("cannot decode its status");
   }
-  probe.extension = server::StatusExtension::Of(*response);
+  probe.extension = node::StatusExtension::Of(*response);
   return probe;
 }
 

@@ -18,7 +18,7 @@ std::string_view WithoutScheme(std::string_view url) {
 
 bool AreOfOneCluster(const Survivor& a, const Survivor& b) {
   if (a.data && b.data &&
-      server::LineagesDiffer(a.data->lineage, b.data->lineage))
+      node::LineagesDiffer(a.data->lineage, b.data->lineage))
     return false;
   return a.cluster == b.cluster &&
          (a.history == b.history || a.history == 0 || b.history == 0);
@@ -48,7 +48,7 @@ void AddConnected(const Survivor& survivor,
 }  // namespace
 
 StatusOr<Survivor> CallRecover(Context& context, const std::string& endpoint,
-                               server::rejoin::RecoverRequest request) {
+                               node::rejoin::RecoverRequest request) {
   RETURN_IF_ERROR(context.channel().status());  // prompts for the password
   request.user = context.client.user;
   request.password = context.client.password;
@@ -56,9 +56,9 @@ StatusOr<Survivor> CallRecover(Context& context, const std::string& endpoint,
                                 .endpoint = endpoint};
   if (!request.user.empty()) settings.as = client::CallSettings::As::kNobody;
   ASSIGN_OR_RETURN(const std::string text,
-                   context.CallBytes(server::rejoin::kRecoverMethod,
+                   context.CallBytes(node::rejoin::kRecoverMethod,
                                      Encode(request), settings));
-  ASSIGN_OR_RETURN(auto state, server::rejoin::DecodeSurvivor(text));
+  ASSIGN_OR_RETURN(auto state, node::rejoin::DecodeSurvivor(text));
   return Survivor{std::move(state), endpoint};
 }
 

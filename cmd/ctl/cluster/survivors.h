@@ -9,13 +9,13 @@
 // Queries members that may have no quorum, and therefore allow no login.
 namespace strata::ctl {
 
-struct Survivor : server::rejoin::Survivor {
+struct Survivor : node::rejoin::Survivor {
   std::string endpoint = {};
 };
 
 // Adds the user and password to `request`.
 StatusOr<Survivor> CallRecover(Context& context, const std::string& endpoint,
-                               server::rejoin::RecoverRequest request = {});
+                               node::rejoin::RecoverRequest request = {});
 
 // The members that respond at --endpoints or at the client URLs that those
 // know, the most complete log first. Warns of the others. Fails if there is

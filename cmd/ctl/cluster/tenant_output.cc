@@ -71,13 +71,13 @@ void PrintColumns(const Context& context, const Row& headers,
   }
 }
 
-std::string LimitText(const server::PrefixLimit& limit) {
+std::string LimitText(const node::PrefixLimit& limit) {
   return JoinLimitParts({{limit.bytes, HumanBytes(limit.bytes)},
                          {limit.keys, text::Counted(limit.keys, "key")}},
                         limit.report_only);
 }
 
-std::string LimitText(const server::CallerLimits& limit) {
+std::string LimitText(const node::CallerLimits& limit) {
   return JoinLimitParts(
       {{limit.requests_per_second,
         text::Counted(limit.requests_per_second, "request") + "/s"},
@@ -90,7 +90,7 @@ std::string LimitText(const server::CallerLimits& limit) {
       limit.report_only);
 }
 
-void AddLimitJson(const server::PrefixLimit& limit, JsonWriter* json) {
+void AddLimitJson(const node::PrefixLimit& limit, JsonWriter* json) {
   json->Begin('{');
   json->Name("bytes").Add(limit.bytes);
   json->Name("keys").Add(limit.keys);
@@ -98,7 +98,7 @@ void AddLimitJson(const server::PrefixLimit& limit, JsonWriter* json) {
   json->End('}');
 }
 
-void AddLimitJson(const server::CallerLimits& limit, JsonWriter* json) {
+void AddLimitJson(const node::CallerLimits& limit, JsonWriter* json) {
   json->Begin('{');
   json->Name("requests_per_second").Add(limit.requests_per_second);
   json->Name("written_bytes_per_second").Add(limit.written_bytes_per_second);

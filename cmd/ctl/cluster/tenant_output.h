@@ -31,10 +31,10 @@ void PrintColumns(const Context& context, const Row& headers,
                   const std::vector<Row>& rows);
 
 // "1.0 MB, 100 keys (report only)"
-std::string LimitText(const server::PrefixLimit& limit);
-std::string LimitText(const server::CallerLimits& limit);
+std::string LimitText(const node::PrefixLimit& limit);
+std::string LimitText(const node::CallerLimits& limit);
 // Adds an object.
-void AddLimitJson(const server::PrefixLimit& limit, JsonWriter* json);
-void AddLimitJson(const server::CallerLimits& limit, JsonWriter* json);
+void AddLimitJson(const node::PrefixLimit& limit, JsonWriter* json);
+void AddLimitJson(const node::CallerLimits& limit, JsonWriter* json);
 
 }  // namespace strata::ctl

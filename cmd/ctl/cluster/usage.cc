@@ -24,9 +24,9 @@
 namespace strata::ctl {
 namespace {
 
-using server::CallerUsage;
-using server::PrefixUsage;
-using server::UsageReport;
+using node::CallerUsage;
+using node::PrefixUsage;
+using node::UsageReport;
 
 // A member reads all data of the limited prefixes that have changed.
 constexpr Duration kMeasureTimeout = std::chrono::minutes(1);
@@ -40,9 +40,9 @@ void AddCallerUsage(const CallerUsage& more, std::vector<CallerUsage>* all) {
   const auto sum = std::ranges::find(*all, more.caller, &CallerUsage::caller);
   if (sum == all->end()) return all->push_back(more);
   const uint64_t most_leases = std::max(sum->leases, more.leases);
-  server::AddUsage(more, &*sum);
+  node::AddUsage(more, &*sum);
   // Each member counts all leases of a user.
-  if (more.caller.starts_with(server::kUserCaller)) sum->leases = most_leases;
+  if (more.caller.starts_with(node::kUserCaller)) sum->leases = most_leases;
   if (sum->address.empty()) sum->address = more.address;
 }
 
@@ -51,7 +51,7 @@ StatusOr<UsageReport> FetchUsage(Context& context, const std::string& endpoint,
   const bool waits = !quick && context.stream_timeout == Duration::zero();
   ASSIGN_OR_RETURN(
       const std::string bytes,
-      CallTenants(context, server::kGetUsageMethod,
+      CallTenants(context, node::kGetUsageMethod,
                   std::string(quick ? UsageReport::kQuickRequest : ""),
                   {.timeout = waits ? kMeasureTimeout : Duration::zero(),
                    .endpoint = endpoint}));
@@ -85,7 +85,7 @@ StatusOr<UsageReport> GatherUsage(Context& context, bool all) {
   for (PrefixUsage& each : usage.limited) each.exceeded = exceeded[each.prefix];
   std::ranges::stable_sort(
       callers, std::greater<>(), [](const CallerUsage& each) {
-        return std::tuple(each.caller != server::kOtherCallers,
+        return std::tuple(each.caller != node::kOtherCallers,
                           std::llround(each.requests_per_second),
                           each.watchers + each.leases, each.requests);
       });

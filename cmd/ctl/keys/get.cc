@@ -51,7 +51,7 @@ StatusOr<RangeResponse> GetWhole(Context& context,
 
 StatusOr<RangeResponse> GetFromView(const ReadView& view,
                                     const RangeRequest& request) {
-  const StatusOr<RangeResult> result = view.Range(server::FromProto(request));
+  const StatusOr<RangeResult> result = view.Range(node::FromProto(request));
   RETURN_IF_ERROR(AsEtcdctl(history::ShowingHint(result.status())));
   RangeResponse response;
   response.set_count(result->count);

@@ -138,7 +138,7 @@ Status FieldsOutput::Txn(const etcdserverpb::TxnResponse& answer) {
     } else if (one.has_response_delete_range()) {
       status = Delete(one.response_delete_range());
     } else {
-      Print("Unknown", Quoted(server::MessageText(one)));
+      Print("Unknown", Quoted(node::MessageText(one)));
     }
     if (!status.ok()) return status;
   }

@@ -173,7 +173,7 @@ Status SimpleOutput::Txn(const etcdserverpb::TxnResponse& answer) {
     } else if (one.has_response_delete_range()) {
       status = Delete(one.response_delete_range());
     } else {
-      status = Print("unexpected response ", server::MessageText(one));
+      status = Print("unexpected response ", node::MessageText(one));
     }
     if (!status.ok()) return status;
   }

@@ -42,7 +42,7 @@ line::Outcome ShowStatus(Context& context) {
                        .err_is_terminal = context.err_is_terminal}));
 }
 
-line::Outcome Restore(Context& context, server::RestoreOptions* options) {
+line::Outcome Restore(Context& context, node::RestoreOptions* options) {
   if (context.arguments.size() != 1) {
     return line::Outcome::BadArguments(
         "snapshot restore requires exactly one argument");
@@ -50,14 +50,14 @@ line::Outcome Restore(Context& context, server::RestoreOptions* options) {
   RETURN_IF_ERROR(utl::CheckRevisionFlags(*options));
   options->snapshot = context.arguments[0];
   ASSIGN_OR_RETURN(
-      const server::RestoredMember made,
-      server::RestoreSnapshot(context.env, *options, Logger::Null()));
+      const node::RestoredMember made,
+      node::RestoreSnapshot(context.env, *options, Logger::Null()));
   // Like etcdctl's log, this goes to stderr, and stdout stays empty.
   *context.err << "restored " << options->snapshot << " to " << made.data_dir
                << ": member " << HexId(made.member.value()) << " of cluster "
                << HexId(made.cluster.value()) << ", revision "
                << made.revision.value() << "\n"
-               << server::ClearedAlarmsNote(made.cleared_alarms)
+               << node::ClearedAlarmsNote(made.cleared_alarms)
                << RootOwnerNote(context.env, made.data_dir, options->wal_dir);
   return {};
 }

@@ -27,7 +27,7 @@ void AddArchiveFlags(ArchiveOptions* archive, line::Flags* flags) {
   line::AddArchiveAccessFlags(archive, flags);
 }
 
-void AddStandbyFlags(member::StandbyOptions* standby, line::Flags* flags) {
+void AddStandbyFlags(server::StandbyOptions* standby, line::Flags* flags) {
   flags->Group("Standby (Strata only)");
   flags->Add("standby-of", &standby->url,
              "Follow the archive at this URL and serve it read-only, until "

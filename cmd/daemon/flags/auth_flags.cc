@@ -32,8 +32,8 @@ StatusOr<Options> SplitOptions(const std::vector<std::string>& parts) {
   return options;
 }
 
-StatusOr<server::JwtOptions> ParseJwt(Options options) {
-  server::JwtOptions jwt;
+StatusOr<node::JwtOptions> ParseJwt(Options options) {
+  node::JwtOptions jwt;
   const auto take = [&options](const char* name) {
     const auto node = options.extract(name);
     return node.empty() ? std::string() : node.mapped();
@@ -56,7 +56,7 @@ StatusOr<server::JwtOptions> ParseJwt(Options options) {
       "ttl");
 }
 
-Status ParseToken(const std::string& value, server::AuthOptions* auth) {
+Status ParseToken(const std::string& value, node::AuthOptions* auth) {
   const std::vector<std::string> parts = text::ParseList(value);
   const std::string kind = parts.empty() ? "simple" : Lower(parts.front());
   auth->jwt.reset();
@@ -81,8 +81,8 @@ StatusOr<std::chrono::seconds> ParseTokenTtl(const std::string& value) {
 // As in etcd, 0 selects the default.
 StatusOr<int> ParseCost(const std::string& value) {
   ASSIGN_OR_RETURN(const uint64_t cost, line::ParseUnsigned(value));
-  if (cost == 0) return server::kDefaultBcryptCost;
-  if (cost < server::kMinBcryptCost || cost > server::kMaxBcryptCost) {
+  if (cost == 0) return node::kDefaultBcryptCost;
+  if (cost < node::kMinBcryptCost || cost > node::kMaxBcryptCost) {
     return InvalidArgumentError("must be from 4 to 31");
   }
   return static_cast<int>(cost);
@@ -90,7 +90,7 @@ StatusOr<int> ParseCost(const std::string& value) {
 
 }  // namespace
 
-void AddAuthFlags(server::AuthOptions* auth, line::Flags* flags) {
+void AddAuthFlags(node::AuthOptions* auth, line::Flags* flags) {
   flags->AddCustom(
       "auth-token", "simple",
       "Type of auth token: simple, or "
@@ -103,7 +103,7 @@ void AddAuthFlags(server::AuthOptions* auth, line::Flags* flags) {
              &auth->allow_anonymous_member_list,
              "Strata only: let clients list the members without a login, as "
              "older etcd releases do. Patroni 3.0 needs this.");
-  flags->AddCustom("bcrypt-cost", std::to_string(server::kDefaultBcryptCost),
+  flags->AddCustom("bcrypt-cost", std::to_string(node::kDefaultBcryptCost),
                    "Cost of hashing a password; each step doubles the time.",
                    line::Store(&auth->bcrypt_cost, ParseCost),
                    line::Kind::kNumber);

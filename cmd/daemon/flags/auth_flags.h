@@ -6,6 +6,6 @@
 namespace strata::daemon {
 
 // Adds the authentication flags. `auth` must outlive `flags`.
-void AddAuthFlags(server::AuthOptions* auth, line::Flags* flags);
+void AddAuthFlags(node::AuthOptions* auth, line::Flags* flags);
 
 }  // namespace strata::daemon

@@ -37,7 +37,7 @@ Status TakeShrinkPercent(uint64_t percent, ShrinkOptions* shrink) {
   return Status::Ok();
 }
 
-Status TakeIndexValueBytes(const std::string& text, server::NodeOptions* node) {
+Status TakeIndexValueBytes(const std::string& text, node::NodeOptions* node) {
   node->index_value_bytes.reset();
   if (text.empty()) return Status::Ok();
   ASSIGN_OR_RETURN(const uint64_t bytes, ParseByteSize(text));
@@ -47,7 +47,7 @@ Status TakeIndexValueBytes(const std::string& text, server::NodeOptions* node) {
 }
 
 // Adds the flags for the file of --backend=btree.
-void AddBtreeFlags(server::NodeOptions* node, line::Flags* flags) {
+void AddBtreeFlags(node::NodeOptions* node, line::Flags* flags) {
   BtreeOptions* const btree = &node->btree;
   flags->Add("backend-freelist-sync", &btree->freelist_sync,
              "Strata only: store the freelist in each commit, so that startup "
@@ -90,7 +90,7 @@ void AddBtreeFlags(server::NodeOptions* node, line::Flags* flags) {
 }  // namespace
 
 void AddBackendFlags(StratadOptions* options, line::Flags* flags) {
-  server::NodeOptions* const node = &options->node;
+  node::NodeOptions* const node = &options->node;
   flags->Group("Backend");
   flags->Add("backend-batch-interval", &node->batch_interval,
              "Maximum time before changes are flushed to the backend.");

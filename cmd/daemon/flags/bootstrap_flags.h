@@ -9,7 +9,7 @@
 
 namespace strata::daemon {
 
-using BootstrapFlags = member::BootstrapOptions;
+using BootstrapFlags = server::BootstrapOptions;
 
 void AddBootstrapFlags(BootstrapFlags* target, line::Flags* flags);
 

@@ -15,7 +15,7 @@ Status TakeMilliseconds(uint64_t count, Duration* duration) {
   return Status::Ok();
 }
 
-void AddAutomationFlags(server::NodeOptions* node, line::Flags* flags) {
+void AddAutomationFlags(node::NodeOptions* node, line::Flags* flags) {
   flags->Add("auto-promote-learners", &node->auto_promote_learners,
              "Strata only: as the leader, promote a learner as soon as it has "
              "caught up.");
@@ -31,7 +31,7 @@ void AddAutomationFlags(server::NodeOptions* node, line::Flags* flags) {
 }  // namespace
 
 void AddClusteringFlags(StratadOptions* options, line::Flags* flags) {
-  server::NodeOptions* const node = &options->node;
+  node::NodeOptions* const node = &options->node;
   flags->Group("Clustering");
   AddUrls("initial-advertise-peer-urls", &node->initial_advertise_peer_urls,
           "Peer URLs that a new member advertises; they determine its ID.",
@@ -90,7 +90,7 @@ void AddClusteringFlags(StratadOptions* options, line::Flags* flags) {
 
 void AddSnapshotSendFlags(StratadOptions* options, line::Flags* flags) {
   flags->Group("Snapshot transfer");
-  server::NodeOptions* const node = &options->node;
+  node::NodeOptions* const node = &options->node;
   line::Flag* const rate = flags->AddSize(
       "snapshot-send-bytes-per-second", &node->snapshot_send.bytes_per_second,
       "Strata only: rate limit for sending a snapshot to a member (0: no "
@@ -107,7 +107,7 @@ void AddSnapshotSendFlags(StratadOptions* options, line::Flags* flags) {
 
 void AddCorruptionFlags(StratadOptions* options, line::Flags* flags) {
   flags->Group("Corruption checks");
-  server::CorruptionCheckOptions* const check = &options->node.corruption_check;
+  node::CorruptionCheckOptions* const check = &options->node.corruption_check;
   flags->Add(
       "divergence-check", &check->divergence,
       "Strata only: raise the CORRUPT alarm if the members' running checksums "

@@ -103,7 +103,7 @@ Flags::Flags(StratadOptions* options) {
   *options = StratadOptions();
   options->listen_client_urls = {"http://localhost:2379"};
   options->listen_peer_urls = {"http://localhost:2380"};
-  member::FitToMachine(options);
+  server::FitToMachine(options);
   options->node.scrub.bytes_per_second = kScrubBytesPerSecond;
   options->node.advertise_client_urls = {"http://localhost:2379"};
   options->node.initial_advertise_peer_urls = {"http://localhost:2380"};

@@ -12,10 +12,10 @@
 
 namespace strata::daemon {
 
-using member::HttpOptions;
+using server::HttpOptions;
 
 // The server's options, and those that only the program needs.
-struct StratadOptions : member::ServerOptions {
+struct StratadOptions : server::ServerOptions {
   LogOptions log;
   // The URLs to listen on, as given.
   std::vector<std::string> listen_client_urls;

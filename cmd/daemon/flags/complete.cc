@@ -27,7 +27,7 @@ constexpr Duration kMinPingInterval = std::chrono::seconds(1);
 constexpr int64_t kElectionTimeoutMaxMs = 50'000;
 constexpr int64_t kHeartbeatsPerElection = 5;
 
-Status CheckTimeouts(const server::NodeOptions& node) {
+Status CheckTimeouts(const node::NodeOptions& node) {
   using std::chrono::milliseconds;
   const auto in_ms = [](Duration duration) {
     return std::chrono::duration_cast<milliseconds>(duration).count();
@@ -57,9 +57,9 @@ Status CheckTimeouts(const server::NodeOptions& node) {
 
 // Completes and validates the clustering options.
 Status CompleteCluster(const line::Flags& flags, StratadOptions* options) {
-  server::NodeOptions* const node = &options->node;
+  node::NodeOptions* const node = &options->node;
   RETURN_IF_ERROR(CheckTimeouts(*node));
-  node->min_lease_ttl_seconds = member::MinLeaseTtlSeconds(*node);
+  node->min_lease_ttl_seconds = server::MinLeaseTtlSeconds(*node);
   options->serve_peers = HasValue(flags, "listen-peer-urls") ||
                          !node->initial_cluster.empty() ||
                          options->bootstrap.any() || options->join_existing;
@@ -80,7 +80,7 @@ Status CompleteCluster(const line::Flags& flags, StratadOptions* options) {
 
 // As etcd does. To map a file again stops all flushes, and with --memory-mlock
 // that lasts until the whole file has been read.
-void MapWholeQuota(server::NodeOptions* node) {
+void MapWholeQuota(node::NodeOptions* node) {
   constexpr int64_t kMostBytes = int64_t{1} << 40;
   const auto quota = static_cast<uint64_t>(
       std::clamp<int64_t>(node->quota_backend_bytes, 0, kMostBytes));
@@ -109,12 +109,12 @@ Status CompleteClientTls(StratadOptions* options) {
 
 // Runs after all flags are parsed. As in etcd, 0 means the default or no limit.
 void TakeDefaults(StratadOptions* options) {
-  server::NodeOptions* const node = &options->node;
+  node::NodeOptions* const node = &options->node;
   if (node->batch_interval == Duration::zero()) {
-    node->batch_interval = server::NodeOptions().batch_interval;
+    node->batch_interval = node::NodeOptions().batch_interval;
   }
   if (node->batch_changes == 0) {
-    node->batch_changes = server::NodeOptions().batch_changes;
+    node->batch_changes = node::NodeOptions().batch_changes;
   }
   if (options->grpc.max_concurrent_streams == 0) {
     options->grpc.max_concurrent_streams = UINT32_MAX;
@@ -140,7 +140,7 @@ bool HasValue(const line::Flags& flags, std::string_view name) {
 }
 
 Status CompleteOptions(const line::Flags& flags, StratadOptions* options) {
-  server::NodeOptions* const node = &options->node;
+  node::NodeOptions* const node = &options->node;
   if (options->grpc.threads < 1) {
     return InvalidArgumentError("--grpc-threads must be at least 1");
   }

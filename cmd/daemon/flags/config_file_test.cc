@@ -128,8 +128,8 @@ TEST_F(ConfiguredTest, TheFileAlone) {
   EXPECT_EQ(line.options.grpc.keepalive_min_time, seconds(3));
   EXPECT_EQ(line.options.grpc.keepalive_timeout, seconds(9));
   EXPECT_EQ(line.options.node.snapshot_count,
-            server::NodeOptions().snapshot_count);
-  EXPECT_EQ(line.options.node.max_wals, server::NodeOptions().max_wals);
+            node::NodeOptions().snapshot_count);
+  EXPECT_EQ(line.options.node.max_wals, node::NodeOptions().max_wals);
 }
 
 TEST_F(ConfiguredTest, AnEmptyWordLeavesTheDefault) {
@@ -241,7 +241,7 @@ TEST_F(ConfiguredTest, YamlsOwnNotations) {
       "auto-compaction-retention: 24\n"
       "listen-client-urls: http://127.0.0.1:1, HTTP://127.0.0.1:2\n");
   ASSERT_TRUE(line.serve) << line.error;
-  const server::NodeOptions& node = line.options.node;
+  const node::NodeOptions& node = line.options.node;
   EXPECT_EQ(node.quota_backend_bytes, 8'000'000'000);
   EXPECT_EQ(node.snapshot_count, 1000U);
   EXPECT_EQ(node.max_wals, 5U);

@@ -12,10 +12,10 @@ void AddMemberFlags(StratadOptions* options, line::Flags* flags);
 
 // archive_flags.cc
 void AddArchiveFlags(ArchiveOptions* archive, line::Flags* flags);
-void AddStandbyFlags(member::StandbyOptions* standby, line::Flags* flags);
+void AddStandbyFlags(server::StandbyOptions* standby, line::Flags* flags);
 
 // recovery_flags.cc
-void AddRecoveryFlags(member::ServerOptions* options, line::Flags* flags);
+void AddRecoveryFlags(server::ServerOptions* options, line::Flags* flags);
 
 // replication_flags.cc. CompleteReplication runs once all flags are set, and
 // refuses those that do not apply with --replication-url.

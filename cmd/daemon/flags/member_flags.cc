@@ -35,7 +35,7 @@ void AddCatchUpFlags(uint64_t* entries, line::Flags* flags) {
 }  // namespace
 
 void AddMemberFlags(StratadOptions* options, line::Flags* flags) {
-  server::NodeOptions* const node = &options->node;
+  node::NodeOptions* const node = &options->node;
   flags->Group("Member");
   AddName(options, flags);
   flags

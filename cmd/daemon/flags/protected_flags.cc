@@ -96,7 +96,7 @@ bool ProtectedFlags::Conflicts(const std::string& name,
   // A cost that is no higher than the default adds no protection.
   if (name == "bcrypt-cost") {
     const auto cost = line::ParseUnsigned(Trimmed(value));
-    if (cost.ok() && *cost <= server::kDefaultBcryptCost) return false;
+    if (cost.ok() && *cost <= node::kDefaultBcryptCost) return false;
   }
   return IsProtected(flag) && !Trimmed(value).empty() &&
          !IsSameValue(flag, flag.Normalized(value), used);

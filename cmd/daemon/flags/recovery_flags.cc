@@ -13,13 +13,13 @@ namespace {
 
 using OptionalNumber = std::optional<int64_t>;
 
-StatusOr<member::ArchiveBootstrap> ParseArchiveBootstrap(
+StatusOr<server::ArchiveBootstrap> ParseArchiveBootstrap(
     const std::string& value) {
   const std::string word = Lower(value);
   if (word.empty() || word == "refuse")
-    return member::ArchiveBootstrap::kRefuse;
-  if (word == "restore") return member::ArchiveBootstrap::kRestore;
-  if (word == "ignore") return member::ArchiveBootstrap::kIgnore;
+    return server::ArchiveBootstrap::kRefuse;
+  if (word == "restore") return server::ArchiveBootstrap::kRestore;
+  if (word == "ignore") return server::ArchiveBootstrap::kIgnore;
   return InvalidArgumentError("expected refuse, restore or ignore");
 }
 
@@ -31,7 +31,7 @@ StatusOr<OptionalNumber> ParseRestorePoint(const std::string& word) {
   return InvalidArgumentError("expected a number of at least 1");
 }
 
-Status SetRestoreTime(const std::string& word, member::RestoreSource* source) {
+Status SetRestoreTime(const std::string& word, server::RestoreSource* source) {
   source->to_time.reset();
   if (word.empty()) return Status::Ok();
   const int64_t now = text::SystemNanos();
@@ -47,7 +47,7 @@ Status SetRestoreTime(const std::string& word, member::RestoreSource* source) {
 
 }  // namespace
 
-void AddRecoveryFlags(member::ServerOptions* options, line::Flags* flags) {
+void AddRecoveryFlags(server::ServerOptions* options, line::Flags* flags) {
   flags->Group("Recovery (Strata only)");
   flags->Add(
       "recover-from", &options->recover_from,
@@ -68,7 +68,7 @@ void AddRecoveryFlags(member::ServerOptions* options, line::Flags* flags) {
       "also starts if the archive cannot be read, or ends its backup if "
       "--archive-url is not set.",
       line::Store(&options->archive_bootstrap, ParseArchiveBootstrap));
-  member::RestoreSource* const source = &options->restore;
+  server::RestoreSource* const source = &options->restore;
   flags->Add("restore-snapshot", &source->snapshot,
              "Start a new cluster from this snapshot file instead of empty. "
              "Only the member whose name sorts first reads it. Several members "

@@ -111,7 +111,7 @@ void AddReplicationFlags(StratadOptions* options, line::Flags* flags) {
 }
 
 Status CompleteReplication(const line::Flags& flags, StratadOptions* options) {
-  server::NodeOptions* const node = &options->node;
+  node::NodeOptions* const node = &options->node;
   if (options->replication_url.empty()) {
     // A secret that expands to nothing must not start a separate, empty store.
     for (const char* name : {"replication-name", "replication-timeout"}) {
@@ -131,7 +131,7 @@ Status CompleteReplication(const line::Flags& flags, StratadOptions* options) {
         "the --feature-gates for lease checkpoints and corruption checks do "
         "not apply with --replication-url; remove them");
   }
-  if (options->archive_bootstrap == member::ArchiveBootstrap::kRestore) {
+  if (options->archive_bootstrap == server::ArchiveBootstrap::kRestore) {
     return InvalidArgumentError(
         "--archive-bootstrap=restore does not apply with --replication-url: " +
         std::string(kNoRestore));

@@ -12,8 +12,8 @@
 // members (--peer-cert-file), and some that hold for both.
 namespace strata::daemon {
 
-using TlsFlags = member::PortTls;
-using SharedTlsFlags = member::SharedTls;
+using TlsFlags = server::PortTls;
+using SharedTlsFlags = server::SharedTls;
 
 // `prefix` is "" or "peer-".
 void AddTlsFlags(const std::string& prefix, TlsFlags* tls, line::Flags* flags);

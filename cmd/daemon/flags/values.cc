@@ -27,7 +27,7 @@ void AddUrls(const std::string& name, std::vector<std::string>* target,
 StatusOr<std::vector<std::string>> ParseUrls(std::string_view text) {
   std::vector<std::string> urls;
   for (const std::string& part : text::ParseList(text)) {
-    ASSIGN_OR_RETURN(std::string url, member::ParseUrl(part));
+    ASSIGN_OR_RETURN(std::string url, server::ParseUrl(part));
     urls.push_back(std::move(url));
   }
   std::ranges::sort(urls);
@@ -40,20 +40,20 @@ std::string TidyInitialCluster(std::string_view text) {
   for (std::string& pair : pairs) {
     const size_t equals = pair.find('=');
     if (equals == std::string::npos) continue;
-    const auto url = member::ParseUrl(Trimmed(pair.substr(equals + 1)));
+    const auto url = server::ParseUrl(Trimmed(pair.substr(equals + 1)));
     if (url.ok()) pair = Trimmed(pair.substr(0, equals)) + "=" + *url;
   }
   return JoinCommas(pairs);
 }
 
-StatusOr<server::AutoCompaction> ParseCompaction(
+StatusOr<node::AutoCompaction> ParseCompaction(
     const std::string& mode, const std::string& retention,
     std::vector<std::string>* warnings) {
   const bool by_revision = Lower(mode) == "revision";
   if (!mode.empty() && Lower(mode) != "periodic" && !by_revision) {
     return InvalidArgumentError("unknown auto-compaction-mode " + Quoted(mode));
   }
-  server::AutoCompaction keep;
+  node::AutoCompaction keep;
   if (retention.empty()) return keep;
   const bool plain =
       retention.find_first_not_of("0123456789") == std::string::npos;

@@ -79,13 +79,13 @@ StatusOr<std::vector<std::string>> ParseUrls(std::string_view text);
 // data ignores the flag.
 std::string TidyInitialCluster(std::string_view text);
 
-using member::ListenUrl;
-using member::ParseListenUrl;
-using member::ParseListenUrls;
+using server::ListenUrl;
+using server::ParseListenUrl;
+using server::ParseListenUrls;
 
 // --auto-compaction-mode and -retention: a plain number is hours, or revisions.
 // Empty ones are the defaults. Warns of a duration that counts revisions.
-StatusOr<server::AutoCompaction> ParseCompaction(
+StatusOr<node::AutoCompaction> ParseCompaction(
     const std::string& mode, const std::string& retention,
     std::vector<std::string>* warnings);
 

@@ -25,7 +25,7 @@ namespace {
 
 struct ArchiveRestoreOptions {
   ArchiveOptions archive = {};
-  server::RestoreOptions member = DefaultMember();
+  node::RestoreOptions member = DefaultMember();
   // --to sets either to_revision or to_time. The older flags that set each of
   // them directly still work.
   int64_t to_revision = 0;
@@ -71,7 +71,7 @@ Status CheckRestoreFlags(const line::Flags& flags,
   return Status::Ok();
 }
 
-std::string ClusterOfOne(const server::RestoreOptions& member) {
+std::string ClusterOfOne(const node::RestoreOptions& member) {
   std::vector<std::string> pairs = member.initial_advertise_peer_urls;
   for (std::string& url : pairs) url.insert(0, member.name + "=");
   return JoinCommas(pairs);
@@ -132,10 +132,10 @@ class ArchiveRestore {
 
  private:
   Status CheckNewMember() {
-    server::RestoreOptions member = options_.member;
+    node::RestoreOptions member = options_.member;
     const std::string dir =
         member.data_dir.empty() ? member.name + ".etcd" : member.data_dir;
-    Status unused = server::CheckRestoreOptions(context_.env, member).status();
+    Status unused = node::CheckRestoreOptions(context_.env, member).status();
     if (unused.reason() == Reason::kDirectoryNotEmpty) {
       const Status listed = context_.env->List(dir).status();
       unused = FailedPreconditionError(
@@ -148,7 +148,7 @@ class ArchiveRestore {
     member.data_dir = JoinPath(dir, "unused" + std::to_string(began_));
     member.wal_dir.clear();
     ASSIGN_OR_RETURN(member_,
-                     server::CheckRestoreOptions(context_.env, member));
+                     node::CheckRestoreOptions(context_.env, member));
     member_.data_dir = dir;
     if (!unused.ok()) session_.Warn(unused.message());
     return Status::Ok();
@@ -163,7 +163,7 @@ class ArchiveRestore {
     RETURN_IF_ERROR(CheckNewMember());
     ASSIGN_OR_RETURN(
         const auto members,
-        server::ParseInitialCluster(options_.member.initial_cluster,
+        node::ParseInitialCluster(options_.member.initial_cluster,
                                     options_.member.initial_cluster_token));
     has_peers_ = members.size() > 1;
     if (!has_peers_) return Status::Ok();
@@ -238,7 +238,7 @@ class ArchiveRestore {
     const bool joins =
         IsReservedForCluster(highest) &&
         std::ranges::count(session_.catalog().reservations, own) == 0;
-    return joins ? highest : server::RevisionBeyond(highest);
+    return joins ? highest : node::RevisionBeyond(highest);
   }
 
   Status ChooseRevision() {
@@ -303,7 +303,7 @@ class ArchiveRestore {
     member_ = restored.member;
     revision_ = restored.revision;
     session_.HideProgress();
-    *context_.err << server::ClearedAlarmsNote(restored.cleared_alarms)
+    *context_.err << node::ClearedAlarmsNote(restored.cleared_alarms)
                   << RootOwnerNote(context_.env,
                                    options_.snapshot.empty()
                                        ? member_.data_dir
@@ -357,7 +357,7 @@ class ArchiveRestore {
   const ArchiveRestoreOptions& options_;
   ArchiveSession& session_;
   const int64_t began_;
-  server::RestoredMember member_;
+  node::RestoredMember member_;
   Revision revision_;  // of the result; 0 in a dry run
   bool has_peers_ = false;
   bool is_relative_ = false;
@@ -437,7 +437,7 @@ void AddArchiveRestore(Command* archive) {
   command->notes = kArchiveRestoreNotes;
   command->run = [options, command](const Context& context) -> line::Outcome {
     RETURN_IF_ERROR(CheckRestoreFlags(command->flags, *options));
-    server::RestoreOptions& member = options->member;
+    node::RestoreOptions& member = options->member;
     if (!command->flags.Given("initial-cluster")) {
       member.initial_cluster = ClusterOfOne(member);
     }

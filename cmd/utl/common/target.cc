@@ -47,11 +47,11 @@ std::string DatabaseIn(const std::string& data_dir) {
 }
 
 std::string SnapIn(const std::string& data_dir) {
-  return server::layout::InMember(data_dir, server::layout::kSnap);
+  return node::layout::InMember(data_dir, node::layout::kSnap);
 }
 
 std::string WalIn(const std::string& data_dir) {
-  return server::layout::InMember(data_dir, server::layout::kWal);
+  return node::layout::InMember(data_dir, node::layout::kWal);
 }
 
 bool IsBackupFile(Env* env, const std::string& path) {

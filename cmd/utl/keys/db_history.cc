@@ -76,7 +76,7 @@ StatusOr<std::unique_ptr<Db>> OpenHistory(const Context& context,
   ASSIGN_OR_RETURN(const auto store, LocateStore(context, target));
   if (store.is_file) {
     const auto current = std::make_shared<embed::CurrentStore>();
-    ASSIGN_OR_RETURN(const auto opened, server::ReadOnlyStore::Open(store));
+    ASSIGN_OR_RETURN(const auto opened, node::ReadOnlyStore::Open(store));
     current->Set(opened);
     return embed::NewReadOnlyDb(store, DbOptions().max_txn_ops, current);
   }

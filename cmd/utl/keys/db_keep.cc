@@ -20,9 +20,9 @@ constexpr char kClosedOrShared[] =
 
 // Only the store's own program knows how to reach its archive.
 Status RefuseAbsentArchive(Env* env, const Target& target, const Db& store) {
-  const std::string bookmark = server::layout::InMember(
+  const std::string bookmark = node::layout::InMember(
       target.data_dir.empty() ? target.file : target.data_dir,
-      server::layout::kArchiveBookmark);
+      node::layout::kArchiveBookmark);
   if (!env->Exists(bookmark) || store.GetArchiveStatus().ok())
     return Status::Ok();
   return FailedPreconditionError(

@@ -52,7 +52,7 @@ struct KeyState {
 // more, the current state of its directory. Exactly one is set.
 struct KeySource {
   std::unique_ptr<DbReader> file = nullptr;
-  std::shared_ptr<const server::ReadOnlyStore> live = nullptr;
+  std::shared_ptr<const node::ReadOnlyStore> live = nullptr;
 
   Status Finish() const { return live ? live->CheckIntact() : file->Finish(); }
 };

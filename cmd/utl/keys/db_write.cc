@@ -180,7 +180,7 @@ StatusOr<std::unique_ptr<Db>> OpenToWrite(Env* env, const WriteTarget& target) {
         "cluster with stratactl");
   }
   const std::string meeting_place =
-      server::layout::InMember(directory, server::layout::kProcesses);
+      node::layout::InMember(directory, node::layout::kProcesses);
   if (!IsLockHeld(db.status()) || !env->Exists(meeting_place)) return db;
   return JoinSharedStore(env, directory, options.file_mode);
 }

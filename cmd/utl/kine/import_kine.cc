@@ -120,7 +120,7 @@ Status ImportKine(const Context& context, const ImportKineOptions& options,
   }
   // Without the history, a watch from any of kine's revisions must fail, and
   // one from the compacted revision would not.
-  const server::RestoreOptions source = {
+  const node::RestoreOptions source = {
       .snapshot = transfer->ScratchPath("db"),
       .move_snapshot = true,
       .new_revision = table->revision() + 1};

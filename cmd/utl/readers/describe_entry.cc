@@ -74,15 +74,15 @@ std::string FieldsText(const InternalRaftRequest& request) {
   rest.clear_header();
   rest.clear_id();
   HideSecrets(&rest);
-  const std::string text = Printable(server::MessageText(rest), 4 * kShown);
+  const std::string text = Printable(node::MessageText(rest), 4 * kShown);
   return text.empty() ? "unknown request" : text;
 }
 
 std::string RequestText(const InternalRaftRequest& request) {
   if (request.has_put()) return PutText(request.put());
   if (request.has_txn()) return TxnText(request.txn());
-  if (server::ChangesLimits(request)) return "change of limits";
-  if (server::ChangesKept(request)) {
+  if (node::ChangesLimits(request)) return "change of limits";
+  if (node::ChangesKept(request)) {
     return request.has_compaction() ? "purge" : "change of kept history";
   }
   if (request.has_v2()) return V2Text(request.v2());
@@ -142,7 +142,7 @@ std::string EntryTypeName(raft::EntryType type) {
 }
 
 std::string DescribeEntry(const raft::Entry& entry) {
-  const StatusOr<server::Command> command = server::DecodeCommand(entry);
+  const StatusOr<node::Command> command = node::DecodeCommand(entry);
   if (!command.ok()) return command.status().message();
   if (const auto* change = std::get_if<raft::ConfChange>(&*command)) {
     return ConfChangeText(*change);
@@ -150,10 +150,10 @@ std::string DescribeEntry(const raft::Entry& entry) {
   if (const auto* request = std::get_if<InternalRaftRequest>(&*command)) {
     return RequestText(*request) + UserText(request->header());
   }
-  if (const auto mark = server::DecodeMark(entry.data)) {
+  if (const auto mark = node::DecodeMark(entry.data)) {
     return "the empty entry of a leader, marked with lineage " +
            HexId(mark->lineage.id) + " (" +
-           std::string(server::OriginName(mark->lineage.origin)) +
+           std::string(node::OriginName(mark->lineage.origin)) +
            ") and epoch " + HexId(mark->nonce);
   }
   return "the empty entry of a new leader";

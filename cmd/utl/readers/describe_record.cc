@@ -77,8 +77,8 @@ std::string DescribeUser(std::string_view value) {
 std::string DescribeMetaValue(std::string_view key, std::string_view value) {
   if (key == engine::meta::kChecksum) return ToHex(value);
   if (key == engine::meta::kHistory) {
-    if (const auto history = server::DecodeHistory(value))
-      return server::DescribeHistory(*history);
+    if (const auto history = node::DecodeHistory(value))
+      return node::DescribeHistory(*history);
   }
   if (value.size() == sizeof(uint64_t)) {
     return std::to_string(LoadBig64(value.data()));

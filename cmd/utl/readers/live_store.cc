@@ -21,11 +21,11 @@ bool IsLockHeld(const Status& status) {
   return status.reason() == Reason::kLockHeld;
 }
 
-StatusOr<server::ReadOnlyOptions> LocateStore(const Context& context,
+StatusOr<node::ReadOnlyOptions> LocateStore(const Context& context,
                                               const LiveTarget& target) {
   Env* const env = context.env;
   ASSIGN_OR_RETURN(const std::string path, DatabasePath(env, target));
-  server::ReadOnlyOptions options = {.data_dir = DataDirOf(env, target),
+  node::ReadOnlyOptions options = {.data_dir = DataDirOf(env, target),
                                      .wal_dir = target.wal_dir,
                                      .env = env,
                                      .logger = Logger::Null(),
@@ -51,15 +51,15 @@ StatusOr<server::ReadOnlyOptions> LocateStore(const Context& context,
   return options;
 }
 
-StatusOr<std::shared_ptr<const server::ReadOnlyStore>> OpenLiveStore(
+StatusOr<std::shared_ptr<const node::ReadOnlyStore>> OpenLiveStore(
     const Context& context, const LiveTarget& target,
     std::optional<Level> level) {
   ASSIGN_OR_RETURN(auto options, LocateStore(context, target));
   options.level = level;
-  return server::ReadOnlyStore::Open(options);
+  return node::ReadOnlyStore::Open(options);
 }
 
-std::shared_ptr<const server::ReadOnlyStore> OpenIfLogIsAhead(
+std::shared_ptr<const node::ReadOnlyStore> OpenIfLogIsAhead(
     const Context& context, const LiveTarget& target, DbReader* file) {
   const std::string data_dir = DataDirOf(context.env, target);
   if (data_dir.empty()) return nullptr;

@@ -27,19 +27,19 @@ void AddLiveTarget(Command* command, LiveTarget* target);
 bool IsLockHeld(const Status& status);
 
 // How to open the target. Verifies the checksum of a backup file.
-StatusOr<server::ReadOnlyOptions> LocateStore(const Context& context,
+StatusOr<node::ReadOnlyOptions> LocateStore(const Context& context,
                                               const LiveTarget& target);
 
 // Opens the current state of the directory, including the writes that are only
 // in its log. Call CheckIntact before printing what was read.
-StatusOr<std::shared_ptr<const server::ReadOnlyStore>> OpenLiveStore(
+StatusOr<std::shared_ptr<const node::ReadOnlyStore>> OpenLiveStore(
     const Context& context, const LiveTarget& target,
     std::optional<Level> level = std::nullopt);
 
 // Opens that state if the target is a directory whose log has writes that
 // `file`, its database, lacks; otherwise returns null. If they cannot be read,
 // reports that as a fault of `file` or as a warning.
-std::shared_ptr<const server::ReadOnlyStore> OpenIfLogIsAhead(
+std::shared_ptr<const node::ReadOnlyStore> OpenIfLogIsAhead(
     const Context& context, const LiveTarget& target, DbReader* file);
 
 }  // namespace strata::utl

@@ -69,7 +69,7 @@ Status LookAtBytes(const Context& context, const wal::LogFiles& files,
 // Checks that each entry is a request or a membership change.
 void LookAtRequests(const std::string& directory, LogReport* report) {
   for (const raft::Entry& entry : report->entries) {
-    const auto command = server::DecodeCommand(entry);
+    const auto command = node::DecodeCommand(entry);
     if (IsDamage(command.status())) {
       report->faults.push_back(command.status().WithContext(directory));
     }

@@ -23,7 +23,7 @@ Status HistoryImport::Begin(const std::string& directory) {
              .initial_cluster = "default=http://localhost:2380",
              .initial_advertise_peer_urls = {"http://localhost:2380"},
              .move_snapshot = true};
-  auto staging = server::BeginRestore(context_.env, member_);
+  auto staging = node::BeginRestore(context_.env, member_);
   if (staging.status().reason() == Reason::kDirectoryNotEmpty)
     return staging.status().WithMessage(
         directory +
@@ -76,7 +76,7 @@ Status HistoryImport::Finish() {
   RETURN_IF_ERROR(
       builder_->Finish(rules, engine::TimestampOf(text::SystemNanos())));
   RETURN_IF_ERROR(
-      server::StageSnapshot(context_.env, member_, *staging_, Logger::Null())
+      node::StageSnapshot(context_.env, member_, *staging_, Logger::Null())
           .status());
   RETURN_IF_ERROR(staging_->Install());
   // An export lists each span of unknown history as a line, so those lines are

@@ -39,8 +39,8 @@ class HistoryImport {
 
   const Context& context_;
   HistoryReader reader_;
-  server::RestoreOptions member_;
-  std::unique_ptr<server::Staging> staging_;
+  node::RestoreOptions member_;
+  std::unique_ptr<node::Staging> staging_;
   std::unique_ptr<HistoryBuilder> builder_;
   RevisionJoiner joiner_{&reader_};
 };

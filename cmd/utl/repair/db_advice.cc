@@ -47,7 +47,7 @@ void ReadLeaf(const engine::btree::Checker::Visit& visit, StateFacts* state) {
 // much of it as possible.
 Status ReadState(const engine::btree::Inspection& file, int slot,
                  StateFacts* state) {
-  server::repair::RowChecker checker(&file, slot, [state](const Status& fault) {
+  node::repair::RowChecker checker(&file, slot, [state](const Status& fault) {
     if (state->faults++ == 0) state->first_fault = fault.message();
   });
   const auto read = [state](const engine::btree::Checker::Visit& visit) {
@@ -116,12 +116,12 @@ std::vector<snapshot::MemberRecord> ReadMembers(
     auto decoded = snapshot::DecodeV2Store(snapshot.data);
     if (decoded.ok()) start = std::move(*decoded);
   }
-  server::Cluster cluster(start, snapshot.conf_state);
+  node::Cluster cluster(start, snapshot.conf_state);
   // An intact log also has the members' names, which are ordinary entries.
   for (const raft::Entry& entry :
        log.whole() ? log.entries : log.membership_changes) {
     if (entry.index <= snapshot.index) continue;
-    const auto command = server::DecodeCommand(entry);
+    const auto command = node::DecodeCommand(entry);
     // Skip entries that cannot be decoded.
     if (command.ok()) cluster.Apply(*command, nullptr).IgnoreError();
   }
@@ -176,10 +176,10 @@ Status ReadDirectory(const Context& context, const std::string& data_dir,
   facts->has_data_dir = true;
   facts->data_dir = data_dir;
   facts->wal_dir = wal_dir;
-  server::NodeOptions member;
+  node::NodeOptions member;
   member.data_dir = data_dir;
   facts->copies_shared_log =
-      context.env->Exists(server::DataPaths(member).shared);
+      context.env->Exists(node::DataPaths(member).shared);
   if (facts->copies_shared_log) return Status::Ok();
   facts->log.directory = wal_dir.empty() ? WalIn(data_dir) : wal_dir;
   const snapshot::RaftSnapshot snapshot =

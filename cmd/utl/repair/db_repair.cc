@@ -50,8 +50,8 @@ void PrintReportList(const Context& context, const char* title,
 void PrintRepairReport(const Context& context, const std::string& directory,
                        const RepairReport& report) {
   if (context.format == Format::kJson)
-    return PrintFields(context, server::repair::WholeReport(directory, report));
-  PrintFields(context, server::repair::ReportSummary(directory, report));
+    return PrintFields(context, node::repair::WholeReport(directory, report));
+  PrintFields(context, node::repair::ReportSummary(directory, report));
   PrintReportList(context, "Damage", report.faults);
   PrintReportList(context, "Lost keys, which the new store has as deleted",
                   report.lost_keys);
@@ -85,7 +85,7 @@ StatusOr<RepairReport> RepairWithProgress(const Context& context,
              : ", " + std::to_string(now.done * 100 / now.total) + "%"));
     return true;
   };
-  return server::repair::RepairDirectory(arguments.data_dir, arguments.to,
+  return node::repair::RepairDirectory(arguments.data_dir, arguments.to,
                                          options);
 }
 
@@ -95,7 +95,7 @@ line::Outcome RunRepair(const Context& context,
                    RepairWithProgress(context, arguments));
   PrintRepairReport(context, arguments.to, report);
   const std::string path =
-      JoinPath(arguments.to, server::layout::kRepairReport);
+      JoinPath(arguments.to, node::layout::kRepairReport);
   if (context.env->Exists(path))
     *context.err << "The report is saved in " << path << "\n";
   *context.err << RootOwnerNote(context.env, arguments.to);

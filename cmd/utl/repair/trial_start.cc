@@ -93,17 +93,17 @@ Status TrialStart(Env* env, const std::string& data_dir,
                   const std::string& wal_dir,
                   const std::vector<std::string>& moved_away) {
   UnchangedEnv unchanged(env, moved_away);
-  server::NodeOptions options;
+  node::NodeOptions options;
   options.data_dir = data_dir;
   options.wal_dir = wal_dir;
   options.btree.read_only = true;
   options.btree.initial_mmap_bytes = 0;
   // Lets a member of a cluster be opened without a connection to the others.
   options.force_new_cluster = true;
-  server::NodeDeps world;
+  node::NodeDeps world;
   world.env = &unchanged;
   world.logger = Logger::Null();
-  return server::OpenDataDir(options, world).status();
+  return node::OpenDataDir(options, world).status();
 }
 
 }  // namespace strata::utl

@@ -19,7 +19,7 @@ namespace {
 struct ImportOptions {
   std::string source = {};
   std::string wal_dir = {};
-  server::RestoreOptions restore = {};
+  node::RestoreOptions restore = {};
   TransferOptions transfer = {};
 };
 
@@ -37,7 +37,7 @@ Status CheckNotInUse(Env* env, const std::string& data_dir) {
 }
 
 // Writes the directory's state, with what only its log has, to the file `to`.
-Status CopyDirectory(const Context& context, const server::ReadOnlyStore* live,
+Status CopyDirectory(const Context& context, const node::ReadOnlyStore* live,
                      const std::string& to, Transfer* transfer) {
   ASSIGN_OR_RETURN(const auto file,
                    context.env->Open(to, OpenMode::kCreateNew));
@@ -53,21 +53,21 @@ Status CopyDirectory(const Context& context, const server::ReadOnlyStore* live,
 
 // If the directory was just restored from an archive, the log's timeline is to
 // succeed the restored one. One that has archived since has its own timeline.
-StatusOr<server::TableRows> OriginRecord(Env* env,
+StatusOr<node::TableRows> OriginRecord(Env* env,
                                          const std::string& data_dir) {
   ASSIGN_OR_RETURN(const auto origin, archive::ReadOrigin(env, data_dir));
-  if (!origin || env->Exists(server::layout::InMember(
-                     data_dir, server::layout::kArchiveBookmark))) {
-    return server::TableRows();
+  if (!origin || env->Exists(node::layout::InMember(
+                     data_dir, node::layout::kArchiveBookmark))) {
+    return node::TableRows();
   }
-  return server::TableRows{
+  return node::TableRows{
       {archive::kSeedOriginKey, archive::EncodeRecord(*origin)}};
 }
 
 Status ImportStore(const Context& context, const ImportOptions& options,
                    Transfer* transfer) {
-  server::RestoreOptions restore = options.restore;
-  server::SeedOptions seed;
+  node::RestoreOptions restore = options.restore;
+  node::SeedOptions seed;
   restore.snapshot = options.source;
   if (context.env->List(options.source).ok()) {
     RETURN_IF_ERROR(CheckNotInUse(context.env, options.source));

@@ -64,7 +64,7 @@ line::Outcome Transfer::Run(const Context& context, TransferOptions options,
   RETURN_IF_ERROR(transfer.stop_.status());
   transfer.log_ = line::NewPostgresLog(options.url, options.postgres);
   ASSIGN_OR_RETURN(transfer.scratch_,
-                   server::ScratchDir::Below(context.env, options.scratch_dir,
+                   node::ScratchDir::Below(context.env, options.scratch_dir,
                                              Random::SeedFromSystem()));
   const ctl::Interrupts interrupts([&transfer] {
     transfer.interrupted_ = true;
@@ -88,7 +88,7 @@ Status Transfer::Report(std::string_view phase, uint64_t done, uint64_t total) {
   return Status::Ok();
 }
 
-Status Transfer::Import(server::RestoreOptions source, server::SeedOptions seed,
+Status Transfer::Import(node::RestoreOptions source, node::SeedOptions seed,
                         Json extra) {
   // Of the restored member, only the database is used.
   source.data_dir = ScratchPath("restored");
@@ -97,18 +97,18 @@ Status Transfer::Import(server::RestoreOptions source, server::SeedOptions seed,
   source.wal_segment_bytes = 1 << 20;
   RETURN_IF_ERROR(Report("checking", 0, 0));
   ASSIGN_OR_RETURN(
-      const server::RestoredMember restored,
-      server::RestoreSnapshot(context_.env, source, Logger::Null()));
+      const node::RestoredMember restored,
+      node::RestoreSnapshot(context_.env, source, Logger::Null()));
   ASSIGN_OR_RETURN(
       const auto database,
       engine::OpenBtreeBackend(context_.env, DatabaseIn(source.data_dir),
                                {.initial_mmap_bytes = 0, .fsync = false},
                                Logger::Null()));
   seed.progress = std::bind_front(&Transfer::Report, this);
-  ASSIGN_OR_RETURN(const server::Seeded seeded,
-                   server::SeedLog(database.get(), log_.get(), seed));
+  ASSIGN_OR_RETURN(const node::Seeded seeded,
+                   node::SeedLog(database.get(), log_.get(), seed));
   HideProgress();
-  *context_.err << server::ClearedAlarmsNote(restored.cleared_alarms);
+  *context_.err << node::ClearedAlarmsNote(restored.cleared_alarms);
   if (seeded.repeated) {
     *context_.err << "note: an earlier run has already imported this data\n";
   }

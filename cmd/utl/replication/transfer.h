@@ -52,7 +52,7 @@ class Transfer {
 
   // Checks a copy of `source.snapshot`, and seeds the log with it. Prints the
   // result, with `extra` as the first fields.
-  Status Import(server::RestoreOptions source, server::SeedOptions seed,
+  Status Import(node::RestoreOptions source, node::SeedOptions seed,
                 Json extra);
 
  private:
@@ -60,7 +60,7 @@ class Transfer {
 
   const Context& context_;
   std::shared_ptr<Replication> log_;
-  std::unique_ptr<server::ScratchDir> scratch_;
+  std::unique_ptr<node::ScratchDir> scratch_;
   std::optional<Progress> progress_;
   postgres::Event stop_;
   std::atomic<bool> interrupted_ = false;

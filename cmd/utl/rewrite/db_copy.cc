@@ -243,7 +243,7 @@ Status RewriteFile(const Context& context, const CopyArguments& options) {
       options.compression == "zstd" ? Compression::kZstd : Compression::kNone;
   // Only the index of an uncompressed store has copies of small values.
   const std::string index =
-      server::layout::InMember(options.target.data_dir, server::layout::kIndex);
+      node::layout::InMember(options.target.data_dir, node::layout::kIndex);
   ASSIGN_OR_RETURN(const Sizes sizes,
                    CopyInPlace(context, path, compression, index));
   PrintFields(context, {{"file", path},

@@ -105,7 +105,7 @@ StatusOr<SchemaVersion> VersionOfLog(const Context& context,
   SchemaVersion needed = kOldestVersion;
   for (const raft::Entry& entry : log.entries) {
     if (entry.index <= snapshot) continue;
-    ASSIGN_OR_RETURN(const auto decoded, server::DecodeCommand(entry));
+    ASSIGN_OR_RETURN(const auto decoded, node::DecodeCommand(entry));
     const auto* request =
         std::get_if<etcdserverpb::InternalRaftRequest>(&decoded);
     if (request == nullptr || !request->has_downgrade_version_test()) continue;

@@ -33,13 +33,13 @@ class StepLineLogger final : public Logger {
   Progress line_ GUARDED_BY(mutex_);
 };
 
-StatusOr<server::RestoredMember> RestoreAndShow(
-    const Context& context, const server::RestoreOptions& options) {
+StatusOr<node::RestoredMember> RestoreAndShow(
+    const Context& context, const node::RestoreOptions& options) {
   StepLineLogger terminal(context);
   StepBoard steps(&terminal, [] {
     return Time(std::chrono::steady_clock::now().time_since_epoch());
   });
-  return server::RestoreSnapshot(context.env, options, &steps);
+  return node::RestoreSnapshot(context.env, options, &steps);
 }
 
 line::Outcome Restore(const Context& context, RestoreArguments options) {
@@ -50,9 +50,9 @@ line::Outcome Restore(const Context& context, RestoreArguments options) {
   if (const Status valid = CheckRevisionFlags(options.restore); !valid.ok())
     return line::Outcome::BadArguments(valid.message());
   options.restore.snapshot = context.arguments[0];
-  ASSIGN_OR_RETURN(const server::RestoredMember made,
+  ASSIGN_OR_RETURN(const node::RestoredMember made,
                    RestoreAndShow(context, options.restore));
-  *context.err << server::ClearedAlarmsNote(made.cleared_alarms)
+  *context.err << node::ClearedAlarmsNote(made.cleared_alarms)
                << RootOwnerNote(context.env, made.data_dir,
                                 options.restore.wal_dir);
   PrintFields(context, {{"data_dir", made.data_dir},
@@ -78,7 +78,7 @@ constexpr char kNotes[] =
 
 }  // namespace
 
-void AddNewMemberFlags(server::RestoreOptions* restore, line::Flags* flags) {
+void AddNewMemberFlags(node::RestoreOptions* restore, line::Flags* flags) {
   flags->Add("data-dir", &restore->data_dir,
              "Data directory to create (default: <name>.etcd)");
   flags->Add("wal-dir", &restore->wal_dir,
@@ -103,7 +103,7 @@ void AddNewMemberFlags(server::RestoreOptions* restore, line::Flags* flags) {
 }
 
 void AddRestoreFlags(RestoreArguments* options, line::Flags* flags) {
-  server::RestoreOptions* const restore = &options->restore;
+  node::RestoreOptions* const restore = &options->restore;
   AddNewMemberFlags(restore, flags);
   flags->Add("skip-hash-check", &restore->skip_hash_check,
              "Skip the SHA-256 check; required for a copy of a db file");
@@ -112,7 +112,7 @@ void AddRestoreFlags(RestoreArguments* options, line::Flags* flags) {
   AddRevisionFlags(restore, flags);
 }
 
-Status CheckRevisionFlags(const server::RestoreOptions& restore) {
+Status CheckRevisionFlags(const node::RestoreOptions& restore) {
   if ((restore.bump_revision > 0) != restore.mark_compacted) {
     return InvalidArgumentError(
         "--mark-compacted required if --revision-bump > 0");
@@ -122,7 +122,7 @@ Status CheckRevisionFlags(const server::RestoreOptions& restore) {
       "pass only one of --keep-revision and --bump-revision");
 }
 
-void AddRevisionFlags(server::RestoreOptions* restore, line::Flags* flags) {
+void AddRevisionFlags(node::RestoreOptions* restore, line::Flags* flags) {
   restore->keep_revision = false;
   flags->Add("keep-revision", &restore->keep_revision,
              "Do not move the revision ahead; only safe if no client has seen "

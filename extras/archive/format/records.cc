@@ -14,7 +14,7 @@ constexpr uint64_t kMaxOriginBytes = 4096;
 
 // Relative to the data directory. It is also the name in the envelope.
 std::string OriginFile() {
-  return JoinPath(server::layout::kMember, server::layout::kArchiveOrigin);
+  return JoinPath(node::layout::kMember, node::layout::kArchiveOrigin);
 }
 
 // The fields of each record, numbered from 1 in this order. The order is a

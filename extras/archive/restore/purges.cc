@@ -24,7 +24,7 @@ uint64_t CountPurges(const engine::Store& store) {
 std::optional<ArchivedPurge> PurgeIn(
     const ArchivedEntry& archived,
     const etcdserverpb::InternalRaftRequest& request) {
-  if (!request.has_compaction() || !server::ChangesKept(request))
+  if (!request.has_compaction() || !node::ChangesKept(request))
     return std::nullopt;
   const auto change = engine::keep::DecodeRow<engine::keep::KeepChange>(
       "", request.header().keep_change());
@@ -111,7 +111,7 @@ StatusOr<bool> PurgeFinder::Scan(const TimelineInfo& timeline,
   if (scanned <= from.index) return true;
   Cursor cursor(source_.archive,
                 {.timeline = timeline.id(), .after = from, .until = scanned});
-  server::Command command;
+  node::Command command;
   while (cursor.position().index < scanned) {
     RETURN_IF_ERROR(source_.options->Report(
         {"searching for purges", cursor.position().index - from.index,
@@ -122,7 +122,7 @@ StatusOr<bool> PurgeFinder::Scan(const TimelineInfo& timeline,
     if (segment->entries.empty()) return false;
     for (const ArchivedEntry& archived : segment->entries) {
       // An entry that cannot be decoded has changed nothing.
-      if (!server::DecodeCommand(archived.entry, &command).ok()) continue;
+      if (!node::DecodeCommand(archived.entry, &command).ok()) continue;
       const auto* const request =
           std::get_if<etcdserverpb::InternalRaftRequest>(&command);
       if (request == nullptr) continue;

@@ -35,7 +35,7 @@ constexpr size_t kKeptHashes = 1024;
 StatusOr<Level> LevelOf(const ApplySettings& settings,
                         const std::string& cluster_version) {
   if (!settings.level.empty()) return Level::Parse(settings.level);
-  if (cluster_version.empty() || cluster_version == server::kLeastVersion) {
+  if (cluster_version.empty() || cluster_version == node::kLeastVersion) {
     return Level::V3_5();
   }
   return Level::OfClusterVersion(cluster_version);
@@ -65,7 +65,7 @@ struct Replayer::Machine {
                owner->manifest_.settings.min_lease_ttl_seconds),
         tokens(owner->level_, Duration::zero(), owner->flusher_.get(),
                /*secrets=*/nullptr),
-        auth(owner->level_, server::kDefaultBcryptCost, &tokens,
+        auth(owner->level_, node::kDefaultBcryptCost, &tokens,
              Logger::Null()),
         applier({.store = owner->store_.get(),
                  .cluster = &cluster,
@@ -77,13 +77,13 @@ struct Replayer::Machine {
                      owner->manifest_.settings.persist_lease_checkpoints},
                 [owner](Revision revision) { owner->Compacted(revision); }) {}
 
-  server::Cluster cluster;
-  server::Alarms alarms;
-  server::Lessor lessor;
-  server::SimpleTokens tokens;
-  server::AuthStore auth;
-  server::NodeCounters counters;
-  server::Applier applier;
+  node::Cluster cluster;
+  node::Alarms alarms;
+  node::Lessor lessor;
+  node::SimpleTokens tokens;
+  node::AuthStore auth;
+  node::NodeCounters counters;
+  node::Applier applier;
 };
 
 Replayer::Replayer(const Archive& archive, const Manifest& manifest,
@@ -140,8 +140,8 @@ Status Replayer::OpenStore(const std::string& directory) {
   raft::ConfState conf_state;
   {
     ASSIGN_OR_RETURN(const auto view, backend->NewView());
-    ASSIGN_OR_RETURN(membership, server::StoredMembership(*view));
-    ASSIGN_OR_RETURN(conf_state, server::StoredConfState(*view, membership));
+    ASSIGN_OR_RETURN(membership, node::StoredMembership(*view));
+    ASSIGN_OR_RETURN(conf_state, node::StoredConfState(*view, membership));
     ASSIGN_OR_RETURN(const auto plan, engine::keep::ReadPlan(*view));
     has_purged_ = plan && std::ranges::count(plan->sweeps,
                                              engine::keep::Sweep::Kind::kPurge,
@@ -195,13 +195,13 @@ Status Replayer::ApplyGroup(std::span<const ArchivedEntry> entries,
   size_t valid = 0;
   for (; valid < entries.size(); ++valid) {
     const raft::Entry& entry = entries[valid].entry;
-    server::Command* const command = &commands_[valid];
-    invalid = server::DecodeCommand(entry, command);
-    if (invalid.ok()) invalid = server::CheckCommand(*command, entry.index);
+    node::Command* const command = &commands_[valid];
+    invalid = node::DecodeCommand(entry, command);
+    if (invalid.ok()) invalid = node::CheckCommand(*command, entry.index);
     if (!invalid.ok()) break;
     if (const auto* request =
             std::get_if<etcdserverpb::InternalRaftRequest>(command)) {
-      server::AddWrittenKeys(*request, &keys);
+      node::AddWrittenKeys(*request, &keys);
     }
   }
   store_->Prefetch(keys);
@@ -215,7 +215,7 @@ Status Replayer::ApplyGroup(std::span<const ArchivedEntry> entries,
 }
 
 Status Replayer::ApplyOne(const ArchivedEntry& archived,
-                          const server::Command& command) {
+                          const node::Command& command) {
   const raft::Entry& entry = archived.entry;
   CHECK_EQ(entry.index, position_.index + 1);
   const auto* const request =
@@ -228,11 +228,11 @@ Status Replayer::ApplyOne(const ArchivedEntry& archived,
   } else {
     // A request that was refused the first time is refused again.
     const auto result = machine_->applier.Apply(
-        *request, entry.index, entry.term, server::Waiter::kNone);
+        *request, entry.index, entry.term, node::Waiter::kNone);
     RETURN_IF_ERROR(machine_->applier.damage());
     if (request->has_compaction() && result.ok()) {
       compactions_.emplace_back(request->compaction().revision());
-      has_purged_ |= server::ChangesKept(*request);
+      has_purged_ |= node::ChangesKept(*request);
     }
   }
   const Revision revision = store_->revision();
@@ -252,7 +252,7 @@ Status Replayer::ApplyOne(const ArchivedEntry& archived,
 // run.
 bool Replayer::SkipsToKeepHistory(
     const etcdserverpb::InternalRaftRequest& request, Revision recorded) {
-  if (request.has_compaction() && !server::ChangesKept(request)) {
+  if (request.has_compaction() && !node::ChangesKept(request)) {
     const Revision revision(request.compaction().revision());
     if (revision <= store_->revision()) {
       deferred_compaction_ = std::max(deferred_compaction_, revision);

@@ -70,7 +70,7 @@ class Replayer {
   Status ApplyGroup(std::span<const ArchivedEntry> entries,
                     std::optional<Revision> until);
   Status ApplyOne(const ArchivedEntry& archived,
-                  const server::Command& command);
+                  const node::Command& command);
   bool SkipsToKeepHistory(const etcdserverpb::InternalRaftRequest& request,
                           Revision recorded);
   Status WriteWithoutEntry(const TxnRequest& txn);
@@ -90,7 +90,7 @@ class Replayer {
   bool has_purged_ = false;           // so the file may have what was purged
   Revision deferred_compaction_;      // by ReplayOptions::keep_history
   std::deque<Revision> compactions_;  // that may not have finished
-  std::vector<server::Command> commands_;  // reused for each group
+  std::vector<node::Command> commands_;  // reused for each group
 
   Mutex mutex_;
   CondVar changed_;

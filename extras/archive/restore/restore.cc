@@ -40,7 +40,7 @@ struct Database {
 
 StatusOr<Database> MakeDatabase(const Archive& archive, const RestorePlan& plan,
                                 Revision new_revision,
-                                const server::ScratchDir& dir,
+                                const node::ScratchDir& dir,
                                 const ReplayOptions& options) {
   ASSIGN_OR_RETURN(const std::unique_ptr<Replayer> replayer,
                    ReplayPlan(archive, plan, dir.Path("store"), options));
@@ -65,12 +65,12 @@ StatusOr<Database> MakeDatabase(const Archive& archive, const RestorePlan& plan,
   {
     ASSIGN_OR_RETURN(const auto view, database.backend->NewView());
     ASSIGN_OR_RETURN(database.restored.cleared_alarms,
-                     server::ClearAlarms(*view, &batch));
+                     node::ClearAlarms(*view, &batch));
   }
   batch.Erase(engine::Table::kMeta, engine::meta::kIndexFile);
   if (new_revision != Revision()) {
     RETURN_IF_ERROR(
-        server::BumpRevision(database.backend.get(), new_revision, &batch));
+        node::BumpRevision(database.backend.get(), new_revision, &batch));
   }
   RETURN_IF_ERROR(database.backend->Write(batch));
   return database;
@@ -91,12 +91,12 @@ void Reserve(const Archive& archive, const Reservation& reservation,
 
 }  // namespace
 
-StatusOr<ClusterId> RestoredClusterId(const server::RestoreOptions& member,
+StatusOr<ClusterId> RestoredClusterId(const node::RestoreOptions& member,
                                       const Origin& origin) {
   ASSIGN_OR_RETURN(const auto members,
-                   server::ParseInitialCluster(member.initial_cluster,
+                   node::ParseInitialCluster(member.initial_cluster,
                                                member.initial_cluster_token));
-  return server::RestoredClusterId(members,
+  return node::RestoredClusterId(members,
                                    ClusterSalt(members.size(), origin));
 }
 
@@ -135,7 +135,7 @@ StatusOr<Restored> RestoreArchive(const Archive& archive,
   }
   const Revision highest = catalog.HighestRevision();
   const Revision next =
-      request.new_revision.value_or(server::RevisionBeyond(highest));
+      request.new_revision.value_or(node::RevisionBeyond(highest));
   if (next != Revision() && next <= highest) {
     return InvalidArgumentError("the new revision must be above " +
                                 std::to_string(highest.value()) +
@@ -147,14 +147,14 @@ StatusOr<Restored> RestoreArchive(const Archive& archive,
 StatusOr<Restored> RestoreDataDir(const Archive& archive,
                                   const RestorePlan& plan,
                                   Revision new_revision,
-                                  const server::RestoreOptions& member,
+                                  const node::RestoreOptions& member,
                                   const ReplayOptions& options) {
   Env* const env = options.env;
   ASSIGN_OR_RETURN(const auto members,
-                   server::ParseInitialCluster(member.initial_cluster,
+                   node::ParseInitialCluster(member.initial_cluster,
                                                member.initial_cluster_token));
-  ASSIGN_OR_RETURN(const std::unique_ptr<server::Staging> staging,
-                   server::BeginRestore(env, member));
+  ASSIGN_OR_RETURN(const std::unique_ptr<node::Staging> staging,
+                   node::BeginRestore(env, member));
   ReplayOptions replay = options;
   replay.compression = member.compression;
   ASSIGN_OR_RETURN(Database database, MakeDatabase(archive, plan, new_revision,
@@ -162,13 +162,13 @@ StatusOr<Restored> RestoreDataDir(const Archive& archive,
   database.backend.reset();
   Restored restored = database.restored;
   Origin origin{plan.timeline, restored.position, new_revision};
-  server::RestoreOptions staged = member;
+  node::RestoreOptions staged = member;
   staged.snapshot = database.path;
   staged.move_snapshot = true;
   if (staged.cluster_salt == 0) {
     staged.cluster_salt = ClusterSalt(members.size(), origin);
   }
-  ASSIGN_OR_RETURN(restored.member, server::StageSnapshot(env, staged, *staging,
+  ASSIGN_OR_RETURN(restored.member, node::StageSnapshot(env, staged, *staging,
                                                           Logger::Null()));
   origin.cluster = restored.member.cluster;
   origin.end = plan.timeline_end;
@@ -193,8 +193,8 @@ StatusOr<Restored> RestoreSnapshotFile(const Archive& archive,
   Env* const env = options.env;
   if (env->Exists(path)) return FailedPreconditionError(path + " exists");
   ASSIGN_OR_RETURN(
-      const std::unique_ptr<server::ScratchDir> dir,
-      server::ScratchDir::At(env, path + server::layout::kRestoring));
+      const std::unique_ptr<node::ScratchDir> dir,
+      node::ScratchDir::At(env, path + node::layout::kRestoring));
   ASSIGN_OR_RETURN(const Database database,
                    MakeDatabase(archive, plan, new_revision, *dir, options));
   ASSIGN_OR_RETURN(const auto view, database.backend->NewView());

@@ -16,7 +16,7 @@
 // the next attempt removes if the process was killed.
 //
 // Unless `new_revision` is 0, the store moves to that revision, as by
-// server::BumpRevision. It is recorded in the archive, so that no other
+// node::BumpRevision. It is recorded in the archive, so that no other
 // restore takes it. If that fails, ReplayOptions::warn gets the error.
 //
 // The purges that followed the point are repeated: see later_changes.h.
@@ -26,8 +26,8 @@ struct Restored {
   TimelineId timeline = {};
   Position position = {};                        // in the archive
   Revision revision = {};                        // of the result
-  server::RestoredMember member = {};            // if that is a data directory
-  std::vector<std::string> cleared_alarms = {};  // see server::ClearAlarms
+  node::RestoredMember member = {};            // if that is a data directory
+  std::vector<std::string> cleared_alarms = {};  // see node::ClearAlarms
 };
 
 struct RestoreRequest {
@@ -36,7 +36,7 @@ struct RestoreRequest {
   int64_t now = 0;               // nanoseconds since 1970
   // Unset: beyond any in the archive. 0: the revision is kept.
   std::optional<Revision> new_revision = std::nullopt;
-  server::RestoreOptions member = {};
+  node::RestoreOptions member = {};
 };
 
 // The whole restore of a cluster of one: checks the request, plans it, and
@@ -56,7 +56,7 @@ Status CheckRestoreTime(const Catalog& catalog, int64_t time, int64_t now,
 StatusOr<Restored> RestoreDataDir(const Archive& archive,
                                   const RestorePlan& plan,
                                   Revision new_revision,
-                                  const server::RestoreOptions& member,
+                                  const node::RestoreOptions& member,
                                   const ReplayOptions& options);
 
 // Writes a file like that of `etcdctl snapshot save`, which must not exist.
@@ -69,7 +69,7 @@ StatusOr<Restored> RestoreSnapshotFile(const Archive& archive,
 // The id of the cluster that RestoreDataDir makes. That of several members
 // depends on the origin, so that members which were restored to different
 // states refuse each other instead of diverging.
-StatusOr<ClusterId> RestoredClusterId(const server::RestoreOptions& member,
+StatusOr<ClusterId> RestoredClusterId(const node::RestoreOptions& member,
                                       const Origin& origin);
 
 }  // namespace strata::archive

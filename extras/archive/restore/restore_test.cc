@@ -66,7 +66,7 @@ class RestoreTest : public ::testing::Test {
   ReplayOptions options_{.env = &env_, .warn = [this](const Status& bad) {
                            warnings_ += bad.message();
                          }};
-  const server::RestoreOptions member_{
+  const node::RestoreOptions member_{
       .data_dir = "data",
       .initial_cluster = "default=http://new:2380",
       .initial_advertise_peer_urls = {"http://new:2380"}};
@@ -350,10 +350,10 @@ TEST_F(RestoreTest, ClearsAndNamesTheOldAlarms) {
   EXPECT_THAT(RestoreSnapshotFile(archive_, *Plan({}), {}, "file", options_)
                   ->cleared_alarms,
               ElementsAre("NOSPACE of member 7", "CORRUPT of member 7"));
-  server::RestoreOptions member = member_;
+  node::RestoreOptions member = member_;
   member.snapshot = "file";
   EXPECT_THAT(
-      server::RestoreSnapshot(&env_, member, Logger::Null())->cleared_alarms,
+      node::RestoreSnapshot(&env_, member, Logger::Null())->cleared_alarms,
       IsEmpty());
 }
 
@@ -406,8 +406,8 @@ TEST_F(RestoreTest, TwoCopiesThatBothAppendedAreReported) {
 
 // kubernetes#118501
 TEST_F(RestoreTest, TheNewRevisionIsBeyondAnyThatWasGivenOut) {
-  EXPECT_EQ(server::RevisionBeyond(Revision(5)), Revision(2'000'000'000));
-  EXPECT_EQ(server::RevisionBeyond(Revision(2'999'999'999)),
+  EXPECT_EQ(node::RevisionBeyond(Revision(5)), Revision(2'000'000'000));
+  EXPECT_EQ(node::RevisionBeyond(Revision(2'999'999'999)),
             Revision(4'000'000'000));
   ASSERT_TRUE(store_->Delete(PutAndCut("a").ToString()).ok());
   EXPECT_EQ(ReadCatalog(archive_)->HighestRevision(), Revision(2));
@@ -453,7 +453,7 @@ TEST_F(RestoreTest, RemovesOnlyWhatAKilledProcessLeft) {
   ASSERT_TRUE(Open({}).ok());
   EXPECT_EQ(env_.List("tmp")->size(), 1u);
   EXPECT_FALSE(env_.Exists("tmp/strata-scratch-1"));
-  server::RestoreOptions member = member_;
+  node::RestoreOptions member = member_;
   member.wal_dir = "wal";
   ASSERT_TRUE(RestoreDataDir(archive_, *Plan({}), {}, member, options_).ok());
   EXPECT_THAT(*env_.List("data"), ElementsAre("member"));

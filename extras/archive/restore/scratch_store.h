@@ -37,7 +37,7 @@ class ScratchStore {
  private:
   ScratchStore();
 
-  std::unique_ptr<server::ScratchDir> dir_;
+  std::unique_ptr<node::ScratchDir> dir_;
   std::unique_ptr<Replayer> replayer_;
 };
 

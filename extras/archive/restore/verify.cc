@@ -21,7 +21,7 @@ constexpr size_t kMaxReported = 100;
 class Verifier {
  public:
   Verifier(const Archive* archive, const TimelineInfo* timeline,
-           const server::ScratchDir* dir, const ReplayOptions* options)
+           const node::ScratchDir* dir, const ReplayOptions* options)
       : archive_(*archive),
         timeline_(*timeline),
         dir_(*dir),
@@ -193,7 +193,7 @@ class Verifier {
 
   const Archive& archive_;
   const TimelineInfo& timeline_;
-  const server::ScratchDir& dir_;
+  const node::ScratchDir& dir_;
   const ReplayOptions& options_;
   Verification result_;
   size_t next_base_ = 0;
@@ -207,8 +207,8 @@ StatusOr<Verification> VerifyTimeline(const Archive& archive,
                                       const TimelineInfo& timeline,
                                       const std::string& scratch_parent,
                                       const ReplayOptions& options) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<server::ScratchDir> dir,
-                   server::ScratchDir::Below(options.env, scratch_parent,
+  ASSIGN_OR_RETURN(const std::unique_ptr<node::ScratchDir> dir,
+                   node::ScratchDir::Below(options.env, scratch_parent,
                                              archive.RandomId()));
   for (TimelineInfo current = timeline;;) {
     ASSIGN_OR_RETURN(Verification result,

@@ -111,7 +111,7 @@ Status ArchiveSource::Resume(const std::string& history) {
   return Status::Ok();
 }
 
-StatusOr<server::EntrySource::Batch> ArchiveSource::Read(LogIndex after) {
+StatusOr<node::EntrySource::Batch> ArchiveSource::Read(LogIndex after) {
   last_read_ = options_.clock->Now();
   StatusOr<Batch> batch = ReadSegment(after);
   if (batch.ok() && !batch->entries.empty()) active_ = options_.clock->Now();
@@ -125,7 +125,7 @@ StatusOr<server::EntrySource::Batch> ArchiveSource::Read(LogIndex after) {
   return batch;
 }
 
-StatusOr<server::EntrySource::Batch> ArchiveSource::ReadSegment(
+StatusOr<node::EntrySource::Batch> ArchiveSource::ReadSegment(
     LogIndex after) {
   if (returned_.index != after) cursor_.reset();
   if (!cursor_.has_value()) RETURN_IF_ERROR(RefreshSettings(after));

@@ -23,7 +23,7 @@ namespace strata::archive {
 // One timeline of an archive, as the source of a standby. Only a promotion
 // writes to the archive. At the timeline's end, Read fails with
 // FailedPrecondition if a newer timeline has replaced it.
-class ArchiveSource final : public server::EntrySource {
+class ArchiveSource final : public node::EntrySource {
  public:
   // The pointees outlive the source.
   struct Options {

@@ -53,7 +53,7 @@ Status CatchUp::AwaitEnd() const {
   const Time asked = clock->Now();
   const int64_t asked_wall = clock->WallNow();
   do {
-    const server::StandbyProgress progress = source->progress();
+    const node::StandbyProgress progress = source->progress();
     const Duration waited = clock->Now() - asked;
     if (progress.caught_up >= asked) return Status::Ok();
     if (progress.error.ok()) {

@@ -66,7 +66,7 @@ StatusOr<StandbyState> DecodeState(const std::string& bytes,
   return DataLossError(path + " is damaged, or was written by a later release");
 }
 
-std::string InitialCluster(const server::NodeOptions& member) {
+std::string InitialCluster(const node::NodeOptions& member) {
   if (!member.initial_cluster.empty()) return member.initial_cluster;
   std::vector<std::string> parts;
   parts.reserve(member.initial_advertise_peer_urls.size());
@@ -76,12 +76,12 @@ std::string InitialCluster(const server::NodeOptions& member) {
   return JoinCommas(parts);
 }
 
-Status CheckWalDirIsFree(Env* env, const server::NodeOptions& member) {
+Status CheckWalDirIsFree(Env* env, const node::NodeOptions& member) {
   const std::string& wal_dir = member.wal_dir;
   if (wal_dir.empty()) return Status::Ok();
   ASSIGN_OR_RETURN(const std::string path, AbsolutePath(env, wal_dir));
   for (const std::string& folder :
-       {server::DataPaths(member).member, server::StandbyPath(member)}) {
+       {node::DataPaths(member).member, node::StandbyPath(member)}) {
     ASSIGN_OR_RETURN(const std::string replaced, AbsolutePath(env, folder));
     if (!(path + "/").starts_with(replaced + "/")) continue;
     return FailedPreconditionError(
@@ -98,7 +98,7 @@ Status CheckWalDirIsFree(Env* env, const server::NodeOptions& member) {
 }
 
 // Takes the steps that create a log, and leaves an empty directory.
-Status ProbeWalDir(Env* env, const server::NodeOptions& member) {
+Status ProbeWalDir(Env* env, const node::NodeOptions& member) {
   if (member.wal_dir.empty()) return Status::Ok();
   RETURN_IF_ERROR(CheckWalDirIsFree(env, member));
   const std::string temporary = member.wal_dir + ".tmp";
@@ -116,42 +116,42 @@ Status ProbeWalDir(Env* env, const server::NodeOptions& member) {
 
 }  // namespace
 
-Status CheckStandbyOptions(const server::NodeOptions& member) {
+Status CheckStandbyOptions(const node::NodeOptions& member) {
   if (member.backend != BackendKind::kBtree) {
     return InvalidArgumentError("--standby-of requires --backend btree");
   }
   ASSIGN_OR_RETURN(const auto members,
-                   server::ParseInitialCluster(InitialCluster(member),
+                   node::ParseInitialCluster(InitialCluster(member),
                                                member.initial_cluster_token));
   if (members.size() > 1) {
     return InvalidArgumentError(
         "--standby-of runs a single member, but --initial-cluster names " +
         std::to_string(members.size()) + "; add the others after promotion");
   }
-  return server::FindLocalMember(members, member.name,
+  return node::FindLocalMember(members, member.name,
                                  member.initial_advertise_peer_urls)
       .status();
 }
 
-StandbyDirectory::StandbyDirectory(Env* env, server::NodeOptions member,
+StandbyDirectory::StandbyDirectory(Env* env, node::NodeOptions member,
                                    Logger* logger)
     : env_(env),
       member_(std::move(member)),
       logger_(logger),
-      home_(server::StandbyPath(member_)),
-      snap_(server::layout::InMember(home_, server::layout::kSnap)),
-      staging_(JoinPath(home_, server::layout::kRestored)) {}
+      home_(node::StandbyPath(member_)),
+      snap_(node::layout::InMember(home_, node::layout::kSnap)),
+      staging_(JoinPath(home_, node::layout::kRestored)) {}
 
 StatusOr<StandbyState> StandbyDirectory::ReadState(
-    Env* env, const server::NodeOptions& member) {
-  const std::string path = JoinPath(server::StandbyPath(member), "state");
+    Env* env, const node::NodeOptions& member) {
+  const std::string path = JoinPath(node::StandbyPath(member), "state");
   StandbyState state;
   if (env->Exists(path)) {
     ASSIGN_OR_RETURN(const std::string bytes,
                      ReadFile(env, path, kMaxStateBytes));
     ASSIGN_OR_RETURN(state, DecodeState(bytes, path));
   }
-  const Status listed = env->List(server::DataPaths(member).member).status();
+  const Status listed = env->List(node::DataPaths(member).member).status();
   // A member directory that cannot be listed may still hold data, so it must
   // not be treated as missing.
   if (IsShortage(listed) || listed.code() == Code::kPermissionDenied)
@@ -184,7 +184,7 @@ StatusOr<StandbyState> StandbyDirectory::ReadState(
 }
 
 StatusOr<std::unique_ptr<StandbyDirectory>> StandbyDirectory::Open(
-    Env* env, const server::NodeOptions& member, Logger* logger) {
+    Env* env, const node::NodeOptions& member, Logger* logger) {
   RETURN_IF_ERROR(ReadState(env, member).status());
   std::unique_ptr<StandbyDirectory> dir(
       new StandbyDirectory(env, member, logger));
@@ -203,7 +203,7 @@ StatusOr<std::unique_ptr<StandbyDirectory>> StandbyDirectory::Open(
   }
   if (dir->state_.phase != Phase::kFollowing) return dir;
   RETURN_IF_ERROR(env->MakeDirs(dir->snap_));
-  const std::string guard = server::DataPaths(member).member;
+  const std::string guard = node::DataPaths(member).member;
   if (!env->Exists(guard)) {
     RETURN_IF_ERROR(WriteFileAtomically(env, guard, kGuardText));
   }
@@ -222,12 +222,12 @@ Status StandbyDirectory::Save(const StandbyState& state) {
   return Status::Ok();
 }
 
-Status StandbyDirectory::Seed(server::EntrySource* source) {
+Status StandbyDirectory::Seed(node::EntrySource* source) {
   RETURN_IF_ERROR(env_->RemoveAll(DirName(snap_)));
   RETURN_IF_ERROR(env_->MakeDirs(snap_));
   ASSIGN_OR_RETURN(
-      const server::DatabaseSummary database,
-      server::FetchStandbyDatabase(source, LogIndex(), env_, snap_, logger_));
+      const node::DatabaseSummary database,
+      node::FetchStandbyDatabase(source, LogIndex(), env_, snap_, logger_));
   RETURN_IF_ERROR(Save({.timeline = source->history()}));
   RETURN_IF_ERROR(
       env_->Rename(raft::IncomingDatabasePath(snap_, database.applied),
@@ -267,8 +267,8 @@ Status StandbyDirectory::Restore() {
   RETURN_IF_ERROR(env_->RemoveAll(staging_));
   if (!state_.wal_dir.empty()) RETURN_IF_ERROR(env_->RemoveAll(state_.wal_dir));
   ASSIGN_OR_RETURN(
-      const server::RestoredMember restored,
-      server::RestoreSnapshot(
+      const node::RestoredMember restored,
+      node::RestoreSnapshot(
           env_,
           {.snapshot = JoinPath(snap_, "db"),
            .name = member_.name,
@@ -282,8 +282,8 @@ Status StandbyDirectory::Restore() {
            .compression = member_.compression},
           logger_));
   ASSIGN_OR_RETURN(
-      const server::DatabaseSummary database,
-      server::SummarizeDatabase(env_, JoinPath(snap_, "db"), logger_));
+      const node::DatabaseSummary database,
+      node::SummarizeDatabase(env_, JoinPath(snap_, "db"), logger_));
   ASSIGN_OR_RETURN(const TimelineId timeline, ParseHistory(state_.timeline));
   alarms_ = restored.cleared_alarms;
   for (const std::string& alarm : alarms_) {
@@ -305,11 +305,11 @@ Status StandbyDirectory::Restore() {
 }
 
 Status StandbyDirectory::MoveIntoPlace() {
-  const std::string from = JoinPath(staging_, server::layout::kMember);
-  const std::string to = server::DataPaths(member_).member;
+  const std::string from = JoinPath(staging_, node::layout::kMember);
+  const std::string to = node::DataPaths(member_).member;
   if (env_->Exists(from)) {
     if (env_->Exists(to)) RETURN_IF_ERROR(env_->Remove(to));  // the guard
-    RETURN_IF_ERROR(server::MoveEntries(env_, from, to));
+    RETURN_IF_ERROR(node::MoveEntries(env_, from, to));
   }
   // The rename may precede a crash of the process.
   RETURN_IF_ERROR(env_->SyncDir(member_.data_dir));

@@ -36,22 +36,22 @@ class StandbyDirectory {
   // Changes nothing. A new directory has the default state; an ordinary
   // member's directory is an error.
   static StatusOr<StandbyState> ReadState(Env* env,
-                                          const server::NodeOptions& member);
+                                          const node::NodeOptions& member);
   // Opens or creates the directory, and locks it. `member` has the options of
   // the member after its promotion.
   static StatusOr<std::unique_ptr<StandbyDirectory>> Open(
-      Env* env, const server::NodeOptions& member, Logger* logger);
+      Env* env, const node::NodeOptions& member, Logger* logger);
 
   const StandbyState& state() const { return state_; }
   // NodeOptions::data_dir for the node that follows.
   const std::string& node_dir() const { return home_; }
   bool HasDatabase() const;
-  // By FinishPromotion in this process: see server::ClearAlarms.
+  // By FinishPromotion in this process: see node::ClearAlarms.
   const std::vector<std::string>& cleared_alarms() const { return alarms_; }
 
   // Fetches the first database, and binds the directory to source->history().
   // REQUIRES: !HasDatabase()
-  Status Seed(server::EntrySource* source);
+  Status Seed(node::EntrySource* source);
 
   // Commits to a promotion, unless FinishPromotion would predictably fail. The
   // node must have flushed what it has applied. The member continues at
@@ -63,7 +63,7 @@ class StandbyDirectory {
   Status FinishPromotion();
 
  private:
-  StandbyDirectory(Env* env, server::NodeOptions member, Logger* logger);
+  StandbyDirectory(Env* env, node::NodeOptions member, Logger* logger);
 
   Status Save(const StandbyState& state);
   Status CheckSpace() const;
@@ -71,7 +71,7 @@ class StandbyDirectory {
   Status MoveIntoPlace();
 
   Env* const env_;
-  const server::NodeOptions member_;
+  const node::NodeOptions member_;
   Logger* const logger_;
   const std::string home_;     // DIR/standby
   const std::string snap_;     // of the node that follows
@@ -82,6 +82,6 @@ class StandbyDirectory {
 };
 
 // Fails unless `member` describes a cluster of one that a standby can become.
-Status CheckStandbyOptions(const server::NodeOptions& member);
+Status CheckStandbyOptions(const node::NodeOptions& member);
 
 }  // namespace strata::archive

@@ -24,7 +24,7 @@ class StandbyDirectoryTest : public ::testing::TestWithParam<std::string> {
   StandbyDirectoryTest() {
     primary_.Put("key", "value");
     primary_.TakeBase();
-    options_ = server::SimNode(&env_).options();
+    options_ = node::SimNode(&env_).options();
     options_.wal_dir = GetParam();
   }
 
@@ -47,7 +47,7 @@ class StandbyDirectoryTest : public ::testing::TestWithParam<std::string> {
 
   // The revision of an ordinary member on the directory.
   StatusOr<Revision> OpenOrdinary(Env* env) {
-    server::SimNode node(env);
+    node::SimNode node(env);
     node.options() = options_;
     RETURN_IF_ERROR(node.Open());
     return node->store()->revision();
@@ -71,8 +71,8 @@ class StandbyDirectoryTest : public ::testing::TestWithParam<std::string> {
   }
 
   FakeEnv env_;
-  server::SimPrimary primary_;
-  server::NodeOptions options_;
+  node::SimPrimary primary_;
+  node::NodeOptions options_;
   bool committed_ = false;
 };
 

@@ -100,22 +100,22 @@ uint64_t Archiver::Hurry() {
   return number;
 }
 
-StatusOr<server::BaseCall> Archiver::RequestBase(uint64_t ticket) {
+StatusOr<node::BaseCall> Archiver::RequestBase(uint64_t ticket) {
   MutexLock lock(&mutex_);
   if (ticket == 0 || ticket > base_tickets_) {  // new, or from before a restart
     ticket = ++base_tickets_;
     lock.Unlock();
     Wake();
-    return server::BaseCall{.ticket = ticket};
+    return node::BaseCall{.ticket = ticket};
   }
   if (ticket > published_.base_ticket)
-    return server::BaseCall{.ticket = ticket};
+    return node::BaseCall{.ticket = ticket};
   const StatusOr<BaseName>& base = published_.base;
   if (!base.ok()) {
     return FailedPreconditionError("cannot take a base: " +
                                    base.status().message());
   }
-  return server::BaseCall{ticket, TimelineText(base->timeline),
+  return node::BaseCall{ticket, TimelineText(base->timeline),
                           base->position.revision.value()};
 }
 
@@ -472,7 +472,7 @@ void Archiver::PublishErrors() {
   const TimelineWriter* const timeline = locator_.timeline();
   const Status broken =
       timeline == nullptr ? Status::Ok() : chain_.Problem(timeline->end());
-  server::ArchiveStats& stats = current_.stats;
+  node::ArchiveStats& stats = current_.stats;
   stats.broken = !broken.ok();
   stats.last_verified_time = chain_.last_verified_time();
   stats.verify_failed = chain_.verify_failed();
@@ -500,7 +500,7 @@ void Archiver::Publish() {
     current_.restorable = {};
     current_.stats.revision = {};
   }
-  server::ArchiveStats& stats = current_.stats;
+  node::ArchiveStats& stats = current_.stats;
   const Time since = deps_.backlog->waiting_since().value_or(deps_.loop->Now());
   stats.timeline.clear();
   if (timeline != nullptr) {

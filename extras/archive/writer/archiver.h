@@ -51,7 +51,7 @@ class Archiver {
   };
 
   struct Progress {
-    server::ArchiveStats stats = {};
+    node::ArchiveStats stats = {};
     LogIndex restorable = {};  // the newest entry that can be restored
     // At the end of its timeline, which may be ahead of it; 0: not known.
     Revision newest = {};
@@ -74,9 +74,9 @@ class Archiver {
   // Progress::served. Any thread.
   uint64_t Hurry();
   // Serves `stratactl archive base`, which requests a full snapshot in the
-  // archive, and then polls with its `ticket` (server::BaseCall). It does not
+  // archive, and then polls with its `ticket` (node::BaseCall). It does not
   // block, and may be called on any thread.
-  StatusOr<server::BaseCall> RequestBase(uint64_t ticket);
+  StatusOr<node::BaseCall> RequestBase(uint64_t ticket);
 
   // These two are bound to `loop`. After Detach, the source is asked for no
   // flush and no catch-up. Close runs a last step if `upload` is set.

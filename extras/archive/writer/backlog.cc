@@ -50,12 +50,12 @@ Backlog::Backlog(uint64_t max_bytes, const Loop* clock)
       clock_(clock) {}
 
 // A shared log has no terms, so each of its entries is an epoch of its own.
-Fingerprint Backlog::FingerprintOf(const server::AppliedPoint& point) const {
+Fingerprint Backlog::FingerprintOf(const node::AppliedPoint& point) const {
   if (shared_ids_ == nullptr) return {point.checksum, point.epoch};
   return {.epoch = shared_ids_->OfApplied(point.index)};
 }
 
-void Backlog::OnReset(const server::AppliedPoint& point) {
+void Backlog::OnReset(const node::AppliedPoint& point) {
   OnBatchEnd();
   const Fingerprint fingerprint = FingerprintOf(point);
   const MutexLock lock(&mutex_);
@@ -70,14 +70,14 @@ void Backlog::OnReset(const server::AppliedPoint& point) {
 
 // A shared log may have nothing but renewals of leases for hours. They are
 // empty here, and would prove no timeline.
-void Backlog::OnApplied(const server::AppliedPoint& point, raft::EntryType type,
+void Backlog::OnApplied(const node::AppliedPoint& point, raft::EntryType type,
                         std::string_view data) {
   if (shared_ids_ == nullptr || !data.empty()) return Stage(point, type, data);
   Stage(point, type, Filler{.nonce = FingerprintOf(point).epoch}.Encode());
 }
 
 // The time of a batch lies between the commit of its entries and their replies.
-void Backlog::Stage(const server::AppliedPoint& point, raft::EntryType type,
+void Backlog::Stage(const node::AppliedPoint& point, raft::EntryType type,
                     std::string_view data) {
   const bool fits = sizeof(Header) + data.size() <= max_bytes_;
   if (!fits || staged_.bytes.size() >= chunk_bytes_) OnBatchEnd();

@@ -42,7 +42,7 @@ using EntryVisitor = std::function<bool(const LocalEntry&)>;
 // either can prove that a timeline is this store's own.
 //
 // Thread-safe, apart from EntryObserver's calls, which come one at a time.
-class Backlog final : public server::EntryObserver {
+class Backlog final : public node::EntryObserver {
  public:
   // A state that the node has reached.
   struct Point {
@@ -54,9 +54,9 @@ class Backlog final : public server::EntryObserver {
   // `clock` must outlive this object.
   Backlog(uint64_t max_bytes, const Loop* clock);
 
-  void OnSharedLog(server::EntryIds* ids) override { shared_ids_ = ids; }
-  void OnReset(const server::AppliedPoint& point) override;
-  void OnApplied(const server::AppliedPoint& point, raft::EntryType type,
+  void OnSharedLog(node::EntryIds* ids) override { shared_ids_ = ids; }
+  void OnReset(const node::AppliedPoint& point) override;
+  void OnApplied(const node::AppliedPoint& point, raft::EntryType type,
                  std::string_view data) override;
   void OnBatchEnd() override;
   void OnBlockedShrink() override;
@@ -69,7 +69,7 @@ class Backlog final : public server::EntryObserver {
 
   CommitClock* commit_clock() { return &commit_clock_; }
   // Null unless the log is a shared one. REQUIRES: the node has opened
-  server::EntryIds* shared_ids() const { return shared_ids_; }
+  node::EntryIds* shared_ids() const { return shared_ids_; }
 
   Point opened() const;  // at the first reset
   Point last() const;
@@ -101,8 +101,8 @@ class Backlog final : public server::EntryObserver {
   // Calls visit(header, data) while that returns true; returns whether it did.
   template <typename Visit>
   static bool ForEach(const Chunk& chunk, const Visit& visit);
-  Fingerprint FingerprintOf(const server::AppliedPoint& point) const;
-  void Stage(const server::AppliedPoint& point, raft::EntryType type,
+  Fingerprint FingerprintOf(const node::AppliedPoint& point) const;
+  void Stage(const node::AppliedPoint& point, raft::EntryType type,
              std::string_view data);
   void Publish();
   void Seal() REQUIRES(mutex_);
@@ -113,7 +113,7 @@ class Backlog final : public server::EntryObserver {
   const uint64_t chunk_bytes_;
   const Loop* const clock_;
   CommitClock commit_clock_;
-  server::EntryIds* shared_ids_ = nullptr;  // constant once the node has opened
+  node::EntryIds* shared_ids_ = nullptr;  // constant once the node has opened
 
   // The current batch. Used only by EntryObserver's calls.
   Chunk staged_;

@@ -11,7 +11,7 @@ namespace {
 constexpr uint64_t kMaxDestinationBytes = 64 << 10;
 
 std::string DestinationPath(const std::string& data_dir) {
-  return server::layout::InMember(data_dir, server::layout::kArchiveUrl);
+  return node::layout::InMember(data_dir, node::layout::kArchiveUrl);
 }
 
 }  // namespace

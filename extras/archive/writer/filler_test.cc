@@ -24,11 +24,11 @@ TEST(FillerBytesTest, AreThoseOfTheReleases) {
   EXPECT_EQ((Filler{301, FillerForm::kLong}.Encode()), of_1_1);
   for (const std::string& data : {of_1_0, of_1_1}) {
     EXPECT_EQ(Filler::Decode(data).value().Encode(), data);
-    EXPECT_EQ(server::DecodeMark(data).value().nonce, 301u);
+    EXPECT_EQ(node::DecodeMark(data).value().nonce, 301u);
     EXPECT_FALSE(Filler::Decode(data + "x"));
     EXPECT_FALSE(Filler::Decode(data.substr(0, 10)));
   }
-  EXPECT_FALSE(Filler::Decode(server::EncodeMark({{.id = 1}, 301})));
+  EXPECT_FALSE(Filler::Decode(node::EncodeMark({{.id = 1}, 301})));
 }
 
 // `older_` archives its own log as it is, as a release with that form does.

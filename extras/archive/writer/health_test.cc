@@ -20,7 +20,7 @@ class HealthTest : public testing::Test, protected ArchiveSim {
     Pass(0s);
     Load(5);
   }
-  server::ArchiveStats Stats() const { return member_.progress().stats; }
+  node::ArchiveStats Stats() const { return member_.progress().stats; }
   BaseName NewestBase() const { return Timelines().back().bases.back(); }
   void DeleteNewest(const std::string& suffix, int skip = 0) {
     const auto objects = bucket.objects();

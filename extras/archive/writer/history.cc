@@ -21,11 +21,11 @@ constexpr uint64_t kWindowBytes = 32 << 20;
 
 // An id consists of its member's id, that member's start time and a counter.
 bool IsUnique(const LocalEntry& entry) {
-  if (entry.type == raft::EntryType::kNormal && server::IsMark(entry.data)) {
+  if (entry.type == raft::EntryType::kNormal && node::IsMark(entry.data)) {
     return true;
   }
-  const StatusOr<server::Command> command =
-      server::DecodeCommand({.term = entry.term,
+  const StatusOr<node::Command> command =
+      node::DecodeCommand({.term = entry.term,
                              .index = entry.position.index,
                              .type = entry.type,
                              .data = std::string(entry.data)});
@@ -47,15 +47,15 @@ bool ReplacePassword(const LocalEntry& entry, uint64_t request_id,
   const std::string& password = request->password();
   if (password.empty()) return false;
   if (request->hashedpassword().empty()) {
-    server::PasswordSalt salt;
+    node::PasswordSalt salt;
     StoreBig64(salt.data(), request_id);
     StoreBig64(salt.data() + sizeof(uint64_t), entry.position.index.value());
     // As in AuthStore, a zero byte ends a password that is not too long.
-    const size_t bytes = password.size() > server::kMaxPasswordBytes
+    const size_t bytes = password.size() > node::kMaxPasswordBytes
                              ? password.size()
                              : password.find('\0');
-    const StatusOr<std::string> hash = server::HashPassword(
-        password.substr(0, bytes), server::kDefaultBcryptCost, salt);
+    const StatusOr<std::string> hash = node::HashPassword(
+        password.substr(0, bytes), node::kDefaultBcryptCost, salt);
     // The members rejected what cannot be hashed. A replay rejects "!".
     request->set_hashedpassword(hash.ok() ? EncodeBase64(*hash) : "!");
   }

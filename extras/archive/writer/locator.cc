@@ -27,8 +27,8 @@ Status ReplacedError(const std::string& record) {
 
 Locator::Locator(Deps deps, LogIndex opened)
     : deps_(std::move(deps)),
-      path_(server::layout::InMember(deps_.data_dir,
-                                     server::layout::kArchiveBookmark)),
+      path_(node::layout::InMember(deps_.data_dir,
+                                     node::layout::kArchiveBookmark)),
       finder_(deps_.archive, deps_.history, deps_.source),
       forced_(deps_.force_new_cluster),
       recovered_(deps_.recovering) {

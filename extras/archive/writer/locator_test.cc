@@ -353,7 +353,7 @@ TEST_F(LocatorTest, AWrongKeyShowsInTheStatsFromTheStart) {
   follower.Start();
   Pass(0s);
   for (uint64_t second = 0; second < 70; ++second, Pass(1s)) {
-    const server::ArchiveStats stats = follower.progress().stats;
+    const node::ArchiveStats stats = follower.progress().stats;
     ASSERT_EQ(stats.error.code(), Code::kFailedPrecondition) << second;
     ASSERT_GT(stats.errors, second);
     ASSERT_EQ(stats.lag, std::chrono::seconds(second));

@@ -12,7 +12,7 @@ namespace {
 
 class NodeSource final : public Source {
  public:
-  NodeSource(server::Node* node, const Backlog* backlog, ApplySettings settings)
+  NodeSource(node::Node* node, const Backlog* backlog, ApplySettings settings)
       : node_(node),
         store_(node->store()),
         backlog_(backlog),
@@ -22,18 +22,18 @@ class NodeSource final : public Source {
   MemberId member() const override { return node_->member_id(); }
   ApplySettings settings() const override { return settings_; }
   HistoryIdentity identity() const override {
-    const server::Lineage lineage = node_->history().lineage;
+    const node::Lineage lineage = node_->history().lineage;
     return {.id = lineage.id,
-            .forced = lineage.origin == server::Origin::kForced,
-            .copied = lineage.origin == server::Origin::kRestored ||
-                      lineage.origin == server::Origin::kCloned};
+            .forced = lineage.origin == node::Origin::kForced,
+            .copied = lineage.origin == node::Origin::kRestored ||
+                      lineage.origin == node::Origin::kCloned};
   }
   uint64_t EpochAt(LogIndex index) const override {
     if (!SharesLog()) return node_->history().EpochAt(index);
     // The log's entry is the one that was applied here if the log, asked
     // afterwards, still has the last one.
     const Backlog::Point last = backlog_->last();
-    server::EntryIds* const ids = backlog_->shared_ids();
+    node::EntryIds* const ids = backlog_->shared_ids();
     const uint64_t id = index <= last.position.index ? ids->Read(index) : 0;
     if (id == 0 || last.fingerprint.epoch == 0) return 0;
     return ids->Read(last.position.index) == last.fingerprint.epoch ? id : 0;
@@ -58,7 +58,7 @@ class NodeSource final : public Source {
   // An alarm without a member means that no majority agrees on a hash.
   Status CheckIntact() const override {
     RETURN_IF_ERROR(node_->CheckDamage());
-    for (const server::AlarmRecord& alarm : node_->alarms()) {
+    for (const node::AlarmRecord& alarm : node_->alarms()) {
       if (alarm.type != etcdserverpb::CORRUPT) continue;
       if (alarm.member != member() && alarm.member != MemberId()) continue;
       return DataLossError(
@@ -96,7 +96,7 @@ class NodeSource final : public Source {
   }
 
  private:
-  server::Node* const node_;
+  node::Node* const node_;
   engine::Store* const store_;
   const Backlog* const backlog_;
   const ApplySettings settings_;
@@ -104,8 +104,8 @@ class NodeSource final : public Source {
 
 }  // namespace
 
-std::unique_ptr<Source> NewNodeSource(server::Node* node,
-                                      const server::NodeOptions& options,
+std::unique_ptr<Source> NewNodeSource(node::Node* node,
+                                      const node::NodeOptions& options,
                                       const Backlog* backlog) {
   return std::make_unique<NodeSource>(
       node, backlog,

@@ -11,8 +11,8 @@ namespace strata::archive {
 
 // `node` was opened with `options`, and with `backlog` as its observer. Both
 // must outlive the source's use.
-std::unique_ptr<Source> NewNodeSource(server::Node* node,
-                                      const server::NodeOptions& options,
+std::unique_ptr<Source> NewNodeSource(node::Node* node,
+                                      const node::NodeOptions& options,
                                       const Backlog* backlog);
 
 }  // namespace strata::archive

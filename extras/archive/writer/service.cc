@@ -37,7 +37,7 @@ Status RequireOption(bool holds, const std::string& flag,
 }
 
 Status CheckArchiveOptions(const ArchiveOptions& options,
-                           const server::NodeOptions& node) {
+                           const node::NodeOptions& node) {
   RETURN_IF_ERROR(RequireOption(
       node.backend == BackendKind::kBtree, "url", "url",
       "empty without the btree backend, because a base is a copy of its file"));
@@ -73,7 +73,7 @@ Status TryDestination(const Archive& archive) {
 
 }  // namespace
 
-Service::Service(ArchiveOptions options, server::NodeOptions node, Env* env,
+Service::Service(ArchiveOptions options, node::NodeOptions node, Env* env,
                  Logger* logger)
     : options_(std::move(options)),
       node_(std::move(node)),
@@ -81,7 +81,7 @@ Service::Service(ArchiveOptions options, server::NodeOptions node, Env* env,
       logger_(logger) {}
 
 StatusOr<std::unique_ptr<Service>> Service::New(const ArchiveOptions& options,
-                                                const server::NodeOptions& node,
+                                                const node::NodeOptions& node,
                                                 Env* env, Logger* logger) {
   if (options.url.empty()) return std::unique_ptr<Service>();
   RETURN_IF_ERROR(CheckArchiveOptions(options, node));
@@ -135,8 +135,8 @@ Service::~Service() {
 
 bool Service::HasTimeline() const {
   const StatusOr<Bookmark> bookmark =
-      ReadBookmark(env_, server::layout::InMember(
-                             node_.data_dir, server::layout::kArchiveBookmark));
+      ReadBookmark(env_, node::layout::InMember(
+                             node_.data_dir, node::layout::kArchiveBookmark));
   return bookmark.ok() && bookmark->timeline != TimelineId();
 }
 
@@ -204,7 +204,7 @@ void Service::OnChecked(const Status& refusal) {
   progressed_.NotifyAll();
 }
 
-void Service::Start(server::Node* node) {
+void Service::Start(node::Node* node) {
   const bool may_be_replaced = HasTimeline();
   destination_ = ReadDestination(env_, node_.data_dir);
   if (destination_ && destination_->url == segments_.store->UrlOf("") &&
@@ -232,7 +232,7 @@ void Service::Start(server::Node* node) {
                      .worker_archive = &*bases_.archive,
                      .env = env_,
                      .data_dir = node_.data_dir,
-                     .wal_dir = server::DataPaths(node_).wal,
+                     .wal_dir = node::DataPaths(node_).wal,
                      .force_new_cluster = node_.force_new_cluster,
                      .recovering = node_.recovering,
                      .logger = logger_,
@@ -338,7 +338,7 @@ void Service::Stop() {
               (briefly_ ? kBriefTime : kLastStepTime);
   const bool upload = !archiver_->progress().uploads_fail;
   RunAndWait(loop_.get(), &segments_, [&] { archiver_->Close(upload); });
-  const server::ArchiveStats stats = Stats();
+  const node::ArchiveStats stats = Stats();
   if (stats.lag == Duration::zero()) return;
   logger_->Warn(
       "stopped before all changes were archived; another member or the next "

@@ -46,7 +46,7 @@ class Service {
   // changes nothing. The destination is not contacted, so it may be away.
   // `env` has the data directory, the key file and a file:// archive.
   static StatusOr<std::unique_ptr<Service>> New(const ArchiveOptions& options,
-                                                const server::NodeOptions& node,
+                                                const node::NodeOptions& node,
                                                 Env* env, Logger* logger);
   ~Service();
 
@@ -57,10 +57,10 @@ class Service {
   // For a store that is about to be created: fails if the archive has data, or
   // cannot be read. Blocks likewise.
   Status CheckHasNoData();
-  server::EntryObserver* observer() { return &backlog_; }
+  node::EntryObserver* observer() { return &backlog_; }
   // If the store has archived before, waits a few seconds at most to learn
   // whether it has been replaced. The node then refuses its clients.
-  void Start(server::Node* node);
+  void Start(node::Node* node);
   // Uploads the backlog, and a base that is needed or in progress. Together
   // with Stop it takes about ten seconds at most, and ends at the first error.
   // With `briefly`, this and Stop each wait only a fraction of a second.
@@ -68,17 +68,17 @@ class Service {
   // Uploads the entries that were applied since Drain.
   void Stop();
 
-  server::ArchiveStats Stats() const { return archiver_->progress().stats; }
+  node::ArchiveStats Stats() const { return archiver_->progress().stats; }
   // The last revision in the member's timeline, as of its last look. It needs
   // no quorum, and may be ahead of the member.
   StatusOr<Revision> NewestRevision() const;
-  StatusOr<server::BaseCall> RequestBase(uint64_t ticket) {
+  StatusOr<node::BaseCall> RequestBase(uint64_t ticket) {
     return archiver_->RequestBase(ticket);
   }
   // Db::WaitArchived. Returns Canceled soon after `give_up` returns true.
   Status Wait(Revision revision, Duration timeout,
               const std::function<bool()>& give_up);
-  // For server::Erasure::SetArchive.
+  // For node::Erasure::SetArchive.
   std::function<StatusOr<bool>(LogIndex)> NewUpload();
   // The loop that uploads the changes.
   Loop* loop() const { return loop_.get(); }
@@ -91,7 +91,7 @@ class Service {
     std::optional<Archive> archive = std::nullopt;
   };
 
-  Service(ArchiveOptions options, server::NodeOptions node, Env* env,
+  Service(ArchiveOptions options, node::NodeOptions node, Env* env,
           Logger* logger);
 
   Status Connect(const Keys& keys, Connection* connection) const;
@@ -105,7 +105,7 @@ class Service {
                   const std::function<void()>& function);
 
   const ArchiveOptions options_;
-  const server::NodeOptions node_;
+  const node::NodeOptions node_;
   Env* const env_;
   Logger* const logger_;
 

@@ -31,7 +31,7 @@ class Client : public rpc::StreamSink {
  public:
   explicit Client(std::string token) : token_(std::move(token)) {}
 
-  server::Credentials credentials() const override { return {.token = token_}; }
+  node::Credentials credentials() const override { return {.token = token_}; }
   bool Writable() const override { return room > 0 && !end.has_value(); }
   void Write(rpc::StreamMessage message) override {
     --room;

@@ -2,7 +2,7 @@
 
 #include "base/bytes.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // A leader that had lost its identity has given the same log a new one.
@@ -66,4 +66,4 @@ bool WasRecoveredFrom(const Lineage& later, const Lineage& earlier) {
           (later.origin == Origin::kCloned && later.parent == earlier.id));
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "base/types.h"
 #include "node/cluster/lineage/history.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Which data a member has, for a recovery to choose by. A plain value.
 struct DataSummary {
@@ -33,4 +33,4 @@ bool LineagesDiffer(const Lineage& a, const Lineage& b);
 // Whether an operator has made `later` from `earlier` by a recovery.
 bool WasRecoveredFrom(const Lineage& later, const Lineage& earlier);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -7,7 +7,7 @@
 
 #include "node/cluster/lineage/numbers.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 bool KnownToDiffer(uint64_t a, uint64_t b) {
@@ -132,4 +132,4 @@ bool Overwrites(const History& leader, const History& follower) {
   return false;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "base/loop.h"
 #include "node/cluster/lineage/history.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The self-description that a member sends to its peers. A value.
 struct Greeting {
@@ -55,4 +55,4 @@ Relation Relate(const Greeting& a, const Greeting& b);
 // in an earlier term. They are foreign once the leader commits that entry.
 bool Overwrites(const History& leader, const History& follower);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 #include "base/bytes.h"
 #include "node/cluster/lineage/numbers.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // An InternalRaftRequest: an empty header, an empty AlarmRequest, and the tag
@@ -145,4 +145,4 @@ std::optional<HistoryMark> DecodeMark(std::string_view entry_data) {
   return mark;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

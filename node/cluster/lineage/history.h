@@ -11,7 +11,7 @@
 
 // The values that distinguish one history of a store from another; see
 // README.md. In all of them 0 means "unknown", which proves nothing.
-namespace strata::server {
+namespace strata::node {
 
 // How a history began. The numbers are stored.
 enum class Origin : uint64_t {
@@ -93,4 +93,4 @@ std::string EncodeMark(const HistoryMark& mark);
 bool IsMark(std::string_view entry_data);
 std::optional<HistoryMark> DecodeMark(std::string_view entry_data);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -10,7 +10,7 @@
 #include "base/bytes.h"
 
 // The building block of this folder's formats: a count, and that many varints.
-namespace strata::server {
+namespace strata::node {
 
 inline void AppendNumbers(std::string* out,
                           std::initializer_list<uint64_t> numbers) {
@@ -33,4 +33,4 @@ bool ConsumeNumbers(std::string_view* in, std::array<uint64_t, N>* numbers,
   return true;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 #include "base/crc32c.h"
 #include "node/cluster/lineage/numbers.h"
 
-namespace strata::server {
+namespace strata::node {
 
 std::string EncodeQuorumRecord(const QuorumRecord& record) {
   std::string bytes;
@@ -42,4 +42,4 @@ std::optional<QuorumRecord> DecodeQuorumRecord(std::string_view bytes) {
   return record;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

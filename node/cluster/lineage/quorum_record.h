@@ -9,7 +9,7 @@
 
 #include "base/types.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // When a member was part of a working quorum. Times are by its wall clock, in
 // milliseconds since 1970, and never later than the event. A value.
@@ -40,4 +40,4 @@ struct QuorumRecord {
 std::string EncodeQuorumRecord(const QuorumRecord& record);
 std::optional<QuorumRecord> DecodeQuorumRecord(std::string_view bytes);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "engine/key_value.h"
 #include "engine/meta.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using engine::ExtendChecksum;
@@ -216,4 +216,4 @@ uint64_t HistoryTracker::ChecksumAt(LogIndex index) const {
   return checksums_[index.value() % kRecentChecksums];
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -14,7 +14,7 @@
 #include "raft/types.h"
 #include "node/cluster/lineage/history.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Follows a member's log to know its History, and stores that with the entries
 // that change it. Thread-safe, but the methods that take the store belong to
@@ -98,4 +98,4 @@ class HistoryTracker {
   std::vector<uint64_t> checksums_ GUARDED_BY(mutex_);  // a ring, by index
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -9,7 +9,7 @@
 #include "node/cluster/members/peer_gate.h"
 #include "node/state/removed.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Longer than a peer takes to notice that this member's last process has died.
@@ -200,4 +200,4 @@ void PeerGate::LogReport() {
     reported_ = now;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // The two clocks are not read at the same instant.
@@ -37,4 +37,4 @@ int64_t ClockSteps::WithoutSteps(Time now, int64_t wall_now, Duration age) {
   return wall_now;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "base/mutex.h"
 #include "base/types.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Remembers how the wall clock has stepped ahead of the monotonic clock, so
 // that such a step makes no history older. Times of the wall clock are as
@@ -35,4 +35,4 @@ class ClockSteps {
   std::vector<Step> steps_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <chrono>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 class ClockStepsTest : public testing::Test {
@@ -53,4 +53,4 @@ TEST_F(ClockStepsTest, ManyStepsNeverCountEarly) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

@@ -4,7 +4,7 @@
 #include <functional>
 #include <vector>
 
-namespace strata::server {
+namespace strata::node {
 
 Duration ClusterClock::Reading::SkewOf(Duration offset) const {
   if (offset > most) return offset - most;
@@ -32,4 +32,4 @@ void ClusterClock::SetOthers(std::span<const Reading> others, size_t majority) {
   most_ = sorted[majority - 1].most;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -7,7 +7,7 @@
 
 #include "base/loop.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The time by which a member stamps writes, expires keys and ages history: its
 // own wall clock, unless a majority of the known clocks is earlier, or a
@@ -49,4 +49,4 @@ class ClusterClock {
   std::atomic<Duration> most_ = Duration::max();
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

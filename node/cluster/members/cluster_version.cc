@@ -11,7 +11,7 @@
 #include "node/directory/opening.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // A new cluster has no version until all members have responded. The leader
@@ -211,4 +211,4 @@ void ClusterVersion::ProposeDowngrade(const Downgrade& downgrade,
                          });
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

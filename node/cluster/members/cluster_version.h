@@ -10,7 +10,7 @@
 #include "node/cluster/members/member_context.h"
 #include "node/cluster/members/releases.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Keeps the cluster version at the lowest release of its members. The leader
 // checks the releases every `downgrade_check_period` and proposes a change;
@@ -68,4 +68,4 @@ class ClusterVersion {
   bool warned_below_cluster_ = false;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

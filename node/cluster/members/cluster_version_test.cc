@@ -7,7 +7,7 @@
 
 #include "node/testing/fake_member.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using std::chrono::seconds;
@@ -91,4 +91,4 @@ TEST_F(ClusterVersionTest, NothingIsDecidedWhileAMemberIsSilent) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

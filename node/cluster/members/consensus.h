@@ -9,7 +9,7 @@
 #include "node/proto/raft_internal.pb.h"
 #include "raft/types.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The interface through which the parts of a member use its replicator.
 // Tests use node/testing/fake_member.h.
@@ -52,4 +52,4 @@ class Consensus {
   virtual std::optional<Term> TermAt(LogIndex index) const = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

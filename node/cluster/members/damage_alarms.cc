@@ -4,7 +4,7 @@
 #include <chrono>
 #include <variant>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr Duration kNoticeInterval = std::chrono::seconds(5);
@@ -120,4 +120,4 @@ void DamageAlarms::Applied(const etcdserverpb::InternalRaftRequest& request,
   }
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -14,7 +14,7 @@
 #include "node/proto/raft_internal.pb.h"
 #include "node/state/apply_result.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Which members have found damage in their own database. Each is listed with a
 // CORRUPT alarm, and avoids leadership.
@@ -73,4 +73,4 @@ class DamageAlarms {
   std::map<MemberId, Time> notices_ GUARDED_BY(mutex_);  // of the others
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

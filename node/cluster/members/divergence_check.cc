@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Followers report every second. Waiting for all identifies the minority.
@@ -148,4 +148,4 @@ void DivergenceCheck::Blame(const Agreement& agreement, std::string_view what) {
   }
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

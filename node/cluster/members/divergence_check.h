@@ -12,7 +12,7 @@
 #include "node/cluster/members/member_context.h"
 #include "node/cluster/members/peer_gate.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Raises the CORRUPT alarm if members of one history have different data. The
 // leader compares the running checksums that its followers report. Those miss
@@ -56,4 +56,4 @@ class DivergenceCheck {
   std::optional<Time> check_keys_at_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

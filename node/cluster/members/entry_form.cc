@@ -15,7 +15,7 @@
 #include "snapshot/snap_file.h"
 #include "strata/level.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -98,7 +98,7 @@ class FormAdapter final : public raft::EntryAdapter {
     form_ = EntryFormFor(server_version);
   }
   bool NeedsConversion(const raft::Message& message) const override {
-    return server::NeedsConversion(message, form_);
+    return node::NeedsConversion(message, form_);
   }
   std::optional<raft::Message> Convert(
       const raft::Message& message) const override {
@@ -143,4 +143,4 @@ std::optional<raft::Message> ConvertEntries(raft::Message message,
   return message;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

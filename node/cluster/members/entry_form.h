@@ -12,7 +12,7 @@
 // and etcd 3.7 on v2 requests. A proposer cannot know the release of a member
 // that has not started yet, so the sender of an entry converts it for each
 // receiver. Both forms have the same effect and carry the same request id.
-namespace strata::server {
+namespace strata::node {
 
 // etcd 3.5 and 3.6 read both. Each gets the form that it writes itself, because
 // as the leader it forwards entries unchanged, to 3.4 or to 3.7.
@@ -38,4 +38,4 @@ std::optional<raft::Message> ConvertEntries(raft::Message message,
 // messages for one peer.
 std::unique_ptr<raft::EntryAdapter> NewEntryAdapter();
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -6,7 +6,7 @@
 #include "base/strings.h"
 #include "node/state/cluster.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // "3.5" of "3.5.0".
@@ -65,4 +65,4 @@ void LogMemberChange(const MemberContext& member,
   }
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 
 // Logs changes of the cluster with etcd's messages and field names. Scripts
 // wait for these lines, so their wording is an interface. Any thread.
-namespace strata::server {
+namespace strata::node {
 
 // `before` and `now` are leaders, or 0 for none. Logs nothing if they are
 // equal.
@@ -20,4 +20,4 @@ void LogVersionChange(const MemberContext& member, const std::string& before);
 void LogMemberChange(const MemberContext& member,
                      const raft::ConfChange& change);
 
-}  // namespace strata::server
+}  // namespace strata::node

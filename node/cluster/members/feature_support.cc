@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr Duration kSupportPoll = std::chrono::milliseconds(500);
@@ -120,4 +120,4 @@ void FeatureSupport::Decide(bool impatient) {
   for (const Done& done : waiting) done(verdict);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -15,7 +15,7 @@
 #include "node/cluster/members/leader_client.h"
 #include "node/cluster/members/member_context.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Knows whether the other members of a raft cluster have a feature. They are
 // asked at its first use, and regularly from then on.
@@ -66,4 +66,4 @@ class FeatureSupport {
   std::vector<Done> waiting_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -4,7 +4,7 @@
 #include <chrono>
 #include <optional>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr Duration kReportInterval = std::chrono::seconds(1);
@@ -129,4 +129,4 @@ Status HistoryGuard::Tick(raft::Raft* raft) {
   return gate_.Tick(raft->leader());
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -11,7 +11,7 @@
 #include "node/cluster/members/member_context.h"
 #include "node/cluster/members/peer_gate.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Connects raft to the member's HistoryTracker, PeerGate, QuorumWitness and
 // DivergenceCheck.
@@ -64,4 +64,4 @@ class HistoryGuard final : public raft::MessageGuard {
   uint64_t logged_id_ = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

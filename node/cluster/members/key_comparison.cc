@@ -5,7 +5,7 @@
 
 #include "node/cluster/members/leader_client.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // At the revision of a compaction, HashKv returns the hash that the compaction
@@ -107,4 +107,4 @@ void CompareKeys(MemberContext* member, const engine::Store* store,
       [comparison, peers, revision] { comparison->Run(peers, revision); });
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -7,7 +7,7 @@
 #include "engine/store/store.h"
 #include "node/cluster/members/member_context.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Which other members have the same data as this one. Those that could not be
 // compared are in neither list.
@@ -25,4 +25,4 @@ void CompareKeys(MemberContext* member, const engine::Store* store,
                  const std::vector<MemberId>& peers, Revision revision,
                  std::function<void(const Agreement&)> done);
 
-}  // namespace strata::server
+}  // namespace strata::node

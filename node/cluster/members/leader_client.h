@@ -12,7 +12,7 @@
 #include "node/state/corruption_checker.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The release that a member reports.
 struct MemberRelease {
@@ -83,4 +83,4 @@ class LeaderClient {
                       std::function<void(const Status&)> reply) = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

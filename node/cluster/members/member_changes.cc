@@ -13,7 +13,7 @@
 #include "node/state/cluster.h"
 #include "node/state/new_voter.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // A learner may be promoted when it has this much of the leader's log.
@@ -277,4 +277,4 @@ void MemberChanges::MoveLeader(MemberId to,
   consensus_->HandOverTo(to, std::move(done));
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -12,7 +12,7 @@
 #include "node/cluster/members/quorum_check.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Serves clients' membership changes, with etcd's rules and error messages. See
 // Node's methods of the same names. Any thread, except for PromoteAsLeader.
@@ -58,4 +58,4 @@ class MemberChanges {
   const QuorumCheck quorum_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

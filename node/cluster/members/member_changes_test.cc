@@ -11,7 +11,7 @@
 #include "node/state/removed.h"
 #include "node/testing/fake_member.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using std::chrono::seconds;
@@ -199,4 +199,4 @@ TEST(MemberContextTest, WhoJoinsAsALearnerIsOneBeforeItsFirstSnapshot) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

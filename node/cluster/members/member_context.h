@@ -21,7 +21,7 @@
 #include "node/stats/node_stats.h"
 #include "strata/level.h"
 
-namespace strata::server {
+namespace strata::node {
 
 class DiskSpace;  // node/limits/space/disk_space.h
 
@@ -138,4 +138,4 @@ struct MemberContext {
   mutable Status failure_ GUARDED_BY(failure_mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

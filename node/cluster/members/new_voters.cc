@@ -8,7 +8,7 @@
 #include "raft/shell/transport.h"
 #include "node/cluster/members/leader_client.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // A new voter has caught up if it lacks at most this many entries, which a
@@ -83,4 +83,4 @@ void NewVoters::WarnOfSilence(const snapshot::MemberRecord& learner) {
   });
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -9,7 +9,7 @@
 #include "node/cluster/members/member_context.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // On the leader, promotes new voters as soon as they have caught up
 // (node/state/new_voter.h); also other learners, with
@@ -38,4 +38,4 @@ class NewVoters {
   std::map<MemberId, Time> next_attempts_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -9,7 +9,7 @@
 #include "node/directory/identity.h"
 #include "node/cluster/members/key_comparison.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // A call makes this member dial the caller's URLs, and a process that runs
@@ -371,4 +371,4 @@ Status PeerGate::Tick(MemberId leader) {
   return CheckBelonging();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -17,7 +17,7 @@
 #include "node/cluster/members/quorum_witness.h"
 #include "node/cluster/members/stand_ins.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Decides which process is which peer, and finds out when this member is the
 // one that does not belong. It refuses a process only on evidence:
@@ -150,4 +150,4 @@ class PeerGate final : public raft::Handshake {
   std::optional<Time> reported_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -6,7 +6,7 @@
 
 #include "base/types.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // What is wrong between a member and its peers, in sentences for an operator.
 // Empty in a healthy cluster. A value.
@@ -19,4 +19,4 @@ struct PeerReport {
   std::map<MemberId, std::string> refusals = {};
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -7,7 +7,7 @@
 #include "node/cluster/members/event_log.h"
 #include "node/state/removed.h"
 
-namespace strata::server {
+namespace strata::node {
 
 void Peers::Start() {
   if (member_->options.join) {
@@ -53,4 +53,4 @@ void Peers::RemoveSelf() {
       [member = member_] { member->Fail(MemberRemovedError()); });
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

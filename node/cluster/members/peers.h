@@ -4,7 +4,7 @@
 #include "node/cluster/members/member_context.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Keeps the transport's peers in sync with the applied membership, and stops
 // this member if it is removed. Bound to the member's loop, except for Start.
@@ -30,4 +30,4 @@ class Peers {
   bool removed_ = false;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -10,7 +10,7 @@
 #include "node/directory/opening.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr Duration kPublishPoll = std::chrono::milliseconds(10);
@@ -109,4 +109,4 @@ void Publisher::ExpireRequests() {
   for (const Request& request : expired) request(errors::TimedOut());
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -10,7 +10,7 @@
 #include "node/cluster/members/consensus.h"
 #include "node/cluster/members/member_context.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Publishes this member's name and client URLs through the log, and holds back
 // writes and linearizable reads until then. So a script that waits for a new
@@ -60,4 +60,4 @@ class Publisher {
   std::deque<Held> held_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -10,7 +10,7 @@
 #include "node/common/errors.h"
 #include "node/testing/fake_member.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 class PublisherTest : public testing::Test {
@@ -72,4 +72,4 @@ TEST_F(PublisherTest, ARefusalReleasesRequestsAndIsRetried) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

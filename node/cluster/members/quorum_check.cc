@@ -5,7 +5,7 @@
 #include "raft/shell/transport.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 size_t Quorum(size_t voters) { return voters / 2 + 1; }
@@ -97,4 +97,4 @@ Status QuorumCheck::CheckPromote(MemberId id) const {
   return up < quorum ? errors::LearnerNotReady() : Status::Ok();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

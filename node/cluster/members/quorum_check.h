@@ -8,7 +8,7 @@
 #include "node/cluster/members/member_context.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Refuses a membership change that could cost the cluster its quorum, as etcd's
 // --strict-reconfig-check does. A member has started if the cluster knows its
@@ -33,4 +33,4 @@ class QuorumCheck {
   const MemberContext* const member_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

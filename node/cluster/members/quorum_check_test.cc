@@ -4,7 +4,7 @@
 
 #include "node/testing/fake_member.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 TEST(QuorumCheckTest, AFourthVoterIsAddedOnlyWhileAllAreUp) {
@@ -58,4 +58,4 @@ TEST(QuorumCheckTest, NothingIsCheckedIfNotAskedFor) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

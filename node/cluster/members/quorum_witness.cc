@@ -14,7 +14,7 @@
 #include "node/common/layout.h"
 #include "node/limits/space/disk_space.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr uint64_t kMaxQuorumRecordBytes = 64 << 10;
@@ -322,4 +322,4 @@ void QuorumWitness::Disprove(uint64_t lineage) {
   if (std::exchange(record_.disproved, lineage) != lineage) SaveSoon();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

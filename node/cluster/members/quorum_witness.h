@@ -9,7 +9,7 @@
 #include "node/cluster/lineage/quorum_record.h"
 #include "node/cluster/members/member_context.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Decides whether this member yields to one that was forced into a new cluster.
 //
@@ -93,4 +93,4 @@ class QuorumWitness {
   uint64_t announced_ = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

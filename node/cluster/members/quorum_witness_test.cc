@@ -13,7 +13,7 @@
 #include "base/testing/sim_loop.h"
 #include "node/state/entry_stamp.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // A member whose log survives its restarts, and whose third peer is absent. It
@@ -228,4 +228,4 @@ TEST_F(QuorumWitnessTest, TheExpiryOfAKeyIsNoClientsWrite) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

@@ -7,7 +7,7 @@
 
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 
 std::optional<Release> ParseRelease(std::string_view text) {
   Release release = {};
@@ -54,4 +54,4 @@ void AskReleases(MemberContext* member,
   }
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -12,7 +12,7 @@
 #include "node/cluster/members/leader_client.h"
 #include "node/cluster/members/member_context.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // A release of etcd: its major and minor number.
 using Release = std::array<int, 2>;
@@ -30,4 +30,4 @@ using Releases = std::map<MemberId, StatusOr<MemberRelease>>;
 void AskReleases(MemberContext* member,
                  const std::function<void(const Releases&)>& done);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // A member whose peer does not dial it calls that peer every second.
@@ -84,4 +84,4 @@ void StandIns::Dismiss(MemberId member) {
   at->second = {.outdated = at->second.outdated};
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -9,7 +9,7 @@
 #include "base/types.h"
 #include "node/cluster/lineage/greeting.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The processes that call as a member, but do not respond at its peer URLs.
 // Such a *stand-in* is usually the member itself, behind NAT or at a new
@@ -62,4 +62,4 @@ class StandIns {
   std::map<MemberId, State> members_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

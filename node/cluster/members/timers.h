@@ -7,7 +7,7 @@
 
 #include "base/loop.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The timers of a member. After Stop() none of them fires any more, so what
 // they call may then be destroyed. Bound to the member's loop.
@@ -40,4 +40,4 @@ class Timers {
   bool stopped_ = false;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

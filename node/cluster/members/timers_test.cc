@@ -7,7 +7,7 @@
 
 #include "base/testing/sim_loop.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using std::chrono::seconds;
@@ -33,4 +33,4 @@ TEST(TimersTest, NoneFiresAfterStop) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

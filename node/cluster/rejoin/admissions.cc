@@ -9,7 +9,7 @@
 #include "node/directory/identity.h"
 #include "node/state/removed.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 namespace {
 
 constexpr size_t kMaxPending = 8;
@@ -381,4 +381,4 @@ void Admissions::Finish(const CasePtr& pending,
   pending->reply(result);
 }
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

@@ -13,7 +13,7 @@
 #include "node/cluster/rejoin/strand.h"
 #include "node/cluster/rejoin/survey.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 // The leader's side: decides on applications, removes the old id and adds the
 // new one. It stores nothing, so any later leader can finish what it began.
@@ -69,4 +69,4 @@ class Admissions {
   Strand strand_;
 };
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

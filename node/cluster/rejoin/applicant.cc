@@ -11,7 +11,7 @@
 #include "node/cluster/rejoin/old_files.h"
 #include "node/state/removed.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 namespace {
 
 using Condition = PeerState::Condition;
@@ -453,4 +453,4 @@ Status Applicant::Accept(const Admission& admission) {
   return Status::Ok();
 }
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

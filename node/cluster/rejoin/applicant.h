@@ -13,7 +13,7 @@
 #include "node/cluster/rejoin/strand.h"
 #include "node/cluster/rejoin/survey.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 // Gets an id for a member whose record is kEmpty or kDamaged: by founding the
 // cluster together with all listed peers, or from the leader. Bound to the
@@ -85,4 +85,4 @@ class Applicant {
   Strand strand_;
 };
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

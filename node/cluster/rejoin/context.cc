@@ -4,7 +4,7 @@
 
 #include "node/common/layout.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 Context::Context(const NodeOptions& node_options, const Deps& given)
     : options(node_options),
@@ -34,4 +34,4 @@ void Context::LogWait(const std::string& reason) {
   deps.logger->Warn("auto-rejoin: waiting", {{"reason", reason}});
 }
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

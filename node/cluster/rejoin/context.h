@@ -14,7 +14,7 @@
 #include "node/cluster/rejoin/protocol.h"
 #include "node/cluster/rejoin/record.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 // All of these outlive the Rejoin that uses them.
 struct Deps {
@@ -62,4 +62,4 @@ struct Context {
   Time last_logged_ = {};
 };
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

@@ -13,7 +13,7 @@
 
 // Converts structs to and from JSON objects. A struct lists its fields once, in
 // a function that takes either a FieldWriter or a FieldReader.
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 class FieldWriter {
  public:
@@ -132,4 +132,4 @@ void AdmissionFields(Visitor& field, T* admission) {
   field("level", &admission->level);
 }
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

@@ -5,7 +5,7 @@
 
 #include "base/status.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 // A member's action once it knows that all listed members are empty.
 struct Founding {
@@ -30,4 +30,4 @@ enum class Restore {
 using FoundingCheck =
     std::function<void(std::function<void(StatusOr<Founding>)>)>;
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 namespace {
 
 // Hashes also differ briefly while members apply a compaction.
@@ -215,4 +215,4 @@ void Monitor::GiveUpLeadership() {
                    [](const Status&) {});
 }
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

@@ -8,7 +8,7 @@
 #include "node/cluster/rejoin/strand.h"
 #include "node/cluster/rejoin/survey.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 // Watches a running member: completes its rejoin, ends CORRUPT alarms that a
 // rejoin has made obsolete, and asks for its replacement if it is damaged. A
@@ -41,4 +41,4 @@ class Monitor {
   Strand strand_;
 };
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

@@ -9,7 +9,7 @@
 #include "node/common/layout.h"
 #include "wal/wal.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 namespace {
 
 StatusOr<std::vector<std::string>> ListIfPresent(Env* env,
@@ -117,4 +117,4 @@ Status SetAside(Env* env, const NodeOptions& options, uint64_t set) {
   return MoveInto(env, paths.index, DataRoot(options), set, layout::kIndex);
 }
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

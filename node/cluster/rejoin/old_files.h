@@ -11,7 +11,7 @@
 // The files that a member had before it rejoined. They move to
 // DATA_DIR/member/set-aside/N, and a separate log to WAL_DIR.set-aside/N/wal,
 // so no rename leaves its file system or moves the data directory itself.
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 inline constexpr uint64_t kMaxSetsAside = 2;
 
@@ -28,4 +28,4 @@ std::string SetPath(const NodeOptions& options, uint64_t set);
 // but the newest kMaxSetsAside sets. After a crash, call it again.
 Status SetAside(Env* env, const NodeOptions& options, uint64_t set);
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

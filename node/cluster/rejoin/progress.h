@@ -11,7 +11,7 @@
 
 #include "base/mutex.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 enum class Step {
   // Taken by the member that starts or is replaced.
@@ -76,4 +76,4 @@ class Progress {
   std::vector<Event> events_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

@@ -4,7 +4,7 @@
 #include "base/etcd_errors.h"
 #include "node/cluster/rejoin/fields.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 namespace {
 
 template <typename Visitor, typename T>
@@ -103,4 +103,4 @@ StatusOr<Admission> DecodeAdmission(const std::string& text) {
   return admission;
 }
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

@@ -16,7 +16,7 @@
 
 // The messages that members exchange so that one of them can rejoin. README.md
 // explains why the exchange is safe.
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 using Urls = std::vector<std::string>;  // the peer URLs of one member
 
@@ -91,4 +91,4 @@ StatusOr<PeerState> DecodePeerState(const std::string& text);
 StatusOr<Application> DecodeApplication(const std::string& text);
 StatusOr<Admission> DecodeAdmission(const std::string& text);
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

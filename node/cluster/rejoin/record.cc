@@ -5,7 +5,7 @@
 #include "node/common/layout.h"
 #include "node/cluster/rejoin/fields.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 namespace {
 
 constexpr uint64_t kMaxRecordBytes = 1 << 20;
@@ -104,4 +104,4 @@ Status WriteOrders(Env* env, const std::string& data_dir,
                              WithChecksum(writer.Text()));
 }
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

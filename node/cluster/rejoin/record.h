@@ -11,7 +11,7 @@
 #include "base/status.h"
 #include "node/cluster/rejoin/protocol.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 // This directory's progress in joining a cluster.
 struct Record {
@@ -94,4 +94,4 @@ struct Orders {
 StatusOr<Orders> ReadOrders(Env* env, const std::string& data_dir);
 Status WriteOrders(Env* env, const std::string& data_dir, const Orders& orders);
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

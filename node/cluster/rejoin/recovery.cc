@@ -6,7 +6,7 @@
 #include "node/directory/identity.h"
 #include "node/cluster/rejoin/stored_data.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 namespace {
 
 // How many election timeouts the named member waits for a silent peer. Members
@@ -135,4 +135,4 @@ bool Recovery::HasThisMember(const PeerState& peer) const {
   });
 }
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

@@ -12,7 +12,7 @@
 #include "node/cluster/rejoin/strand.h"
 #include "node/cluster/rejoin/survey.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 // The members of --initial-cluster other than this one.
 StatusOr<std::vector<snapshot::MemberRecord>> ListedPeers(
@@ -55,4 +55,4 @@ class Recovery {
   Strand strand_;
 };
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

@@ -2,7 +2,7 @@
 
 #include "node/cluster/rejoin/fields.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 namespace {
 
 constexpr size_t kMaxRecoverRequestBytes = 64 << 10;
@@ -75,4 +75,4 @@ StatusOr<Survivor> DecodeSurvivor(const std::string& text) {
   return DataLossError("cannot decode the member's state");
 }
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

@@ -13,7 +13,7 @@
 
 // The gRPC method behind `stratactl cluster recover`. It needs no quorum, and
 // its messages are JSON.
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 inline constexpr char kRecoverMethod[] = "/strata.Cluster/Recover";
 
@@ -69,4 +69,4 @@ std::string Encode(const Survivor& survivor);
 StatusOr<RecoverRequest> DecodeRecoverRequest(std::string_view bytes);
 StatusOr<Survivor> DecodeSurvivor(const std::string& text);
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

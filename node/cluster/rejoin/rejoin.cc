@@ -16,7 +16,7 @@
 #include "node/state/removed.h"
 #include "wal/wal.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 namespace {
 
 using Action = StartPlan::Action;
@@ -380,4 +380,4 @@ Status RejoinDisabledError() {
       "replace this member by hand and start it once without the flag");
 }
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

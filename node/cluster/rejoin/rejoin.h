@@ -14,7 +14,7 @@
 #include "node/cluster/rejoin/recovery.h"
 #include "node/cluster/rejoin/strand.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 class Admissions;
 class Applicant;
@@ -129,4 +129,4 @@ DataSummary DescribeData(Node& node);
 // The reply of such a member to an application.
 Status RejoinDisabledError();
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

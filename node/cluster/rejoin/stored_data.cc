@@ -7,7 +7,7 @@
 #include "node/directory/read_only_store.h"
 #include "node/cluster/lineage/tracker.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 namespace {
 
 ReadOnlyOptions ReaderOptionsOf(const Context& context) {
@@ -51,4 +51,4 @@ Status CountKeys(const Context& context, DataSummary* data) {
   return Status::Ok();
 }
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

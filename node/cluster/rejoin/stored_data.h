@@ -6,7 +6,7 @@
 #include "node/cluster/rejoin/context.h"
 
 // Describes the data of a member that runs no node. Changes no file.
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 // Quick, unless the directory was restored and has had no leader since.
 StatusOr<Lineage> ReadLineage(const Context& context, const LogSummary& log);
@@ -14,4 +14,4 @@ StatusOr<Lineage> ReadLineage(const Context& context, const LogSummary& log);
 // Adds the revision and the keys. It may read the whole database.
 Status CountKeys(const Context& context, DataSummary* data);
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

@@ -6,7 +6,7 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 // Runs an object's callbacks on its loop, and drops those that are due after
 // the strand is destroyed. Destroy it on the loop, or while the loop is idle.
@@ -63,4 +63,4 @@ class Strand {
   const std::shared_ptr<State> state_;  // shared with pending callbacks
 };
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "node/cluster/rejoin/recovery_call.h"
 
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 namespace {
 
 // Returns one callback for each of `count` results, and calls `done` after the
@@ -147,4 +147,4 @@ std::vector<MemberId> CorruptMembers(const Node& node) {
   return members;
 }
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

@@ -11,7 +11,7 @@
 #include "node/cluster/rejoin/strand.h"
 
 // Concurrent queries of several members. Each `done` runs on the strand.
-namespace strata::server::rejoin {
+namespace strata::node::rejoin {
 
 using Answers = std::vector<StatusOr<PeerState>>;
 
@@ -47,4 +47,4 @@ void CompareHashes(const OpenNode& open, const Strand& strand,
 // The members that CORRUPT alarms name; 0 stands for an unknown one.
 std::vector<MemberId> CorruptMembers(const Node& node);
 
-}  // namespace strata::server::rejoin
+}  // namespace strata::node::rejoin

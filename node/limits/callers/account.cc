@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 double InSeconds(Duration duration) {
@@ -196,4 +196,4 @@ CallerUsage CallerAccount::Usage(Time now) const {
       .leases = static_cast<uint64_t>(leases_.load())};
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

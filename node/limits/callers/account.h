@@ -13,7 +13,7 @@
 #include "node/limits/callers/caller.h"
 #include "node/limits/callers/rates.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Reads and writes wait in different queues, so either can be overloaded alone.
 enum class Queue { kReads, kWrites };
@@ -146,4 +146,4 @@ class CallerAccount {
   size_t oldest_ GUARDED_BY(mutex_) = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -9,7 +9,7 @@
 #include "base/loop.h"
 
 // The values that describe a caller: its name, its limits and its usage.
-namespace strata::server {
+namespace strata::node {
 
 // A caller is named "user:NAME" if it is authenticated, else "cert:NAME" after
 // its certificate, else "host:ADDRESS". NAME is the client's text: escape it.
@@ -64,4 +64,4 @@ struct CallerUsage {
   uint64_t leases = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

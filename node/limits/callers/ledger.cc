@@ -6,7 +6,7 @@
 
 #include "node/limits/callers/account.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Idle callers are forgotten beyond this, so that new ones find space.
@@ -164,4 +164,4 @@ std::string CallerLedger::OwnerOf(LeaseId id) const {
   return found == owners_.end() ? "" : found->second->name();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -15,7 +15,7 @@
 #include "base/types.h"
 #include "node/limits/callers/caller.h"
 
-namespace strata::server {
+namespace strata::node {
 
 class CallerAccount;  // node/limits/callers/account.h
 
@@ -74,4 +74,4 @@ class CallerLedger {
       GUARDED_BY(leases_mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

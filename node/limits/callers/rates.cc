@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-namespace strata::server {
+namespace strata::node {
 
 void CallerRates::Bucket::SetRate(uint64_t per_second) {
   const auto given = static_cast<double>(per_second);
@@ -74,4 +74,4 @@ bool CallerRates::HasDebt(Time now) {
   return written_.tokens < 0 || read_.tokens < 0;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

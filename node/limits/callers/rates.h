@@ -7,7 +7,7 @@
 #include "base/loop.h"
 #include "node/limits/callers/caller.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Requests of one lane depend on the same rates, so they wait in one line.
 enum class Lane {
@@ -60,4 +60,4 @@ class CallerRates {
   Time filled_at_ = {};
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 
 #include "base/status.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Charges the watchers of one stream to its caller. Calls come one at a time.
 class WatcherMeter {
@@ -21,4 +21,4 @@ class WatcherMeter {
   virtual void SetWatchers(size_t count) = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr auto kRelaxed = std::memory_order_relaxed;
@@ -125,4 +125,4 @@ bool StallGuard::MustClose(Time now, Duration timeout, const Budget* budget) {
   return now - since_ >= timeout;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -12,7 +12,7 @@
 // The memory that clients make a member hold (--grpc-memory-bytes): one Budget
 // for all transports, a ConnectionBudget for each connection, and a CallBudget
 // for each call. All are thread-safe.
-namespace strata::server {
+namespace strata::node {
 
 // The refusal for a request that would fit if other calls held less.
 Status OutOfMemoryError();
@@ -156,4 +156,4 @@ class StallGuard {
   uint64_t sent_ = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -6,7 +6,7 @@
 #include <deque>
 #include <memory>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using std::chrono::seconds;
@@ -94,4 +94,4 @@ TEST_F(BudgetTest, AStalledClientIsClosedSoonerWhenMemoryIsShort) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

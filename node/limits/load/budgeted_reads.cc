@@ -7,7 +7,7 @@
 
 #include "node/limits/load/diff_reads.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // The work (see RangeScan) that a thread does between other calls: about 250
@@ -163,4 +163,4 @@ Status AppliedWithoutResponse(const Status& cause) {
                     why + "); do not send it again");
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -15,7 +15,7 @@
 // `done` is called once, unless the pool is stopped. If it gets a result, the
 // memory for the response is reserved. `call` is used until then; null means
 // that there is no budget.
-namespace strata::server {
+namespace strata::node {
 
 using BeginReads = std::function<StatusOr<std::unique_ptr<TxnReads>>()>;
 using ReadsDone = std::function<void(StatusOr<TxnResult>)>;
@@ -43,4 +43,4 @@ void ReadAfterApply(ReadPool* pool, CallBudget* call,
 // Unknown, which no client retries; says that the write was applied.
 Status AppliedWithoutResponse(const Status& cause);
 
-}  // namespace strata::server
+}  // namespace strata::node

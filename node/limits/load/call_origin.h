@@ -2,7 +2,7 @@
 
 #include <functional>
 
-namespace strata::server {
+namespace strata::node {
 
 // The thread that received a call. A call that has waited for the node's loop
 // returns there for the rest of its work, which then spreads over the cores and
@@ -15,4 +15,4 @@ class CallOrigin {
   virtual void Resume(std::function<void()> rest) = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

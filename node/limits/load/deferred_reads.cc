@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <variant>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 bool RemoveRead(Waiter waiter, Op* op) {
@@ -46,4 +46,4 @@ bool RemoveReads(Waiter waiter, TxnRequest* txn) {
   return deferred;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -12,7 +12,7 @@ namespace strata::engine {
 class PinnedReader;  // engine/store/pinned_reader.h
 }  // namespace strata::engine
 
-namespace strata::server {
+namespace strata::node {
 
 // The result of a transaction or delete, without its deferred reads.
 struct DeferredResult {
@@ -47,4 +47,4 @@ inline TxnResult AsTxnResult(OpResult response) {
   return result;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

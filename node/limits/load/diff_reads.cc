@@ -2,7 +2,7 @@
 
 #include "engine/store/pinned_reader.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Keeps a call well within its client's timeout.
@@ -31,4 +31,4 @@ DiffPage DiffReads::Take() {
           .resume = diff_->done() ? std::string() : diff_->position()};
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -11,7 +11,7 @@
 #include "engine/store/diff_reader.h"
 #include "engine/store/store.h"
 
-namespace strata::server {
+namespace strata::node {
 
 struct DiffPage {
   Revision to{};
@@ -42,4 +42,4 @@ class DiffReads {
   size_t worked_ = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

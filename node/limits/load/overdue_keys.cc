@@ -8,7 +8,7 @@
 #include "engine/key_value.h"
 #include "engine/store/compare.h"
 
-namespace strata::server {
+namespace strata::node {
 
 StatusOr<bool> OverdueKeys::Step(size_t* work) {
   while (!done_ && *work > 0) RETURN_IF_ERROR(ReadPage(work));
@@ -66,4 +66,4 @@ Status OverdueKeys::Hide(int64_t limit, RangeResult* result) const {
   return Status::Ok();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

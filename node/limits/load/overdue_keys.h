@@ -10,7 +10,7 @@
 #include "engine/requests.h"
 #include "engine/store/pinned_reader.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Finds the keys of a range whose deadlines have passed, for a store that
 // cannot delete them and so leaves them out of its reads of the present. It
@@ -60,4 +60,4 @@ class OverdueKeys {
   uint64_t memory_bytes_ = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

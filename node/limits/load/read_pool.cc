@@ -3,7 +3,7 @@
 #include <chrono>
 #include <utility>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr Duration kWaitPause = std::chrono::milliseconds(2);
@@ -82,4 +82,4 @@ void ReadPool::RunSlice(Loop* loop) {
   ready_.empty() ? idle_.push_back(loop) : PostSlice(loop);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

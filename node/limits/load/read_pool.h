@@ -10,7 +10,7 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Runs long reads in slices on a set of loops. Connections take turns, one
 // slice each. The jobs of one connection run one after the other, so a
@@ -58,4 +58,4 @@ class ReadPool : public std::enable_shared_from_this<ReadPool> {
   bool stopped_ GUARDED_BY(mutex_) = false;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -9,7 +9,7 @@
 
 #include "base/testing/sim_loop.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 class ReadPoolTest : public testing::Test {
@@ -66,4 +66,4 @@ TEST_F(ReadPoolTest, StopDropsJobs) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

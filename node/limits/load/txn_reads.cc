@@ -7,7 +7,7 @@
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Upper bounds of what the encoding adds to an operation, to a key-value, and
@@ -244,4 +244,4 @@ TxnResult TxnReads::Take() {
   return std::move(result_);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -15,7 +15,7 @@
 #include "node/limits/load/deferred_reads.h"
 #include "node/limits/load/overdue_keys.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The reads that make up the response of a transaction: its ranges and
 // previous key-values. They run in steps, and report the size of the response
@@ -110,4 +110,4 @@ class TxnReads {
   uint64_t memory_bytes_ = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

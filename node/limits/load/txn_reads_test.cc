@@ -22,7 +22,7 @@
 #include "engine/errors.h"
 #include "node/limits/load/budgeted_reads.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr KeyRange kAll = {"k", "l"};
@@ -335,4 +335,4 @@ TEST_F(TxnReadsTest, AWriteThatOutgrewItsAdmissionSaysThatItWasApplied) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 
 #include "node/common/layout.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr int64_t kLogOnlyUnits = 2;
@@ -124,4 +124,4 @@ void DiskReserve::Grow(int64_t bytes) {
   }
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -11,7 +11,7 @@
 #include "base/mutex.h"
 #include "wal/log_space.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Allocated disk space that is given up when a write finds the disk full, so
 // that no other program can take it before.
@@ -102,4 +102,4 @@ class DiskReserve final : public LogSpace {
   std::function<void()> remove_spare_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -10,7 +10,7 @@
 #include "node/limits/space/reserve_env.h"
 #include "node/limits/space/space_cost.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // A unit is 2 MB with the default log segment of 64 MB.
@@ -319,4 +319,4 @@ std::optional<int64_t> DiskSpace::DatabaseBytes() const {
   return Signed(store->Sizes().file_bytes);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

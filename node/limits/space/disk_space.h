@@ -16,7 +16,7 @@
 #include "node/limits/space/disk_reserve.h"
 #include "node/limits/space/space_gate.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Keeps a member from filling its disk so far that it cannot be freed. After
 // each flush, and periodically while space is low, it computes
@@ -125,4 +125,4 @@ class DiskSpace : public std::enable_shared_from_this<DiskSpace> {
   std::optional<Time> ample_since_ GUARDED_BY(mutex_);      // see MeasureLow
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

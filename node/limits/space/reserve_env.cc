@@ -8,7 +8,7 @@
 
 #include "base/shortage.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Repeats `attempt`, which needs up to `bytes`, while the reserve has space.
@@ -125,4 +125,4 @@ std::unique_ptr<Env> NewReserveEnv(Env* base, const std::string& directory,
   return std::make_unique<ReserveEnv>(base, directory, reserve);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -6,7 +6,7 @@
 #include "base/env.h"
 #include "node/limits/space/disk_reserve.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Returns an Env that forwards to `base`. If creating, writing or renaming a
 // file below `directory` finds the disk full, it takes space from `reserve` and
@@ -16,4 +16,4 @@ namespace strata::server {
 std::unique_ptr<Env> NewReserveEnv(Env* base, const std::string& directory,
                                    DiskReserve* reserve);
 
-}  // namespace strata::server
+}  // namespace strata::node

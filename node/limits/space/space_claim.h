@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <utility>
 
-namespace strata::server {
+namespace strata::node {
 
 // The disk space that a request in flight may still use (DiskSpace::TryClaim).
 // The destructor adds it to `*released`, which outlives the claim. Move-only.
@@ -28,4 +28,4 @@ class SpaceClaim {
   int64_t bytes_ = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -4,7 +4,7 @@
 
 #include "node/state/command.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // The headers of a record in the database and of its tombstone.
@@ -46,4 +46,4 @@ EntryEffect EffectOf(const raft::Entry& entry) {
           .compacts = request->has_compaction()};
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 #include "node/proto/raft_internal.pb.h"
 #include "raft/types.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // An upper estimate of the disk space that a request of `encoded_bytes` needs:
 // in the log, in the database, and for deleting its keys later. 0 for a request
@@ -29,4 +29,4 @@ constexpr int64_t CostOfBytes(uint64_t encoded_bytes) {
 // The most encoded bytes that a request with this cost has.
 constexpr int64_t BytesOfCost(int64_t cost) { return cost * 2 / 5; }
 
-}  // namespace strata::server
+}  // namespace strata::node

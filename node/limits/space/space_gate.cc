@@ -8,7 +8,7 @@
 #include "node/common/errors.h"
 #include "node/limits/space/space_cost.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr Duration kShortestPoll = std::chrono::milliseconds(1);
@@ -185,4 +185,4 @@ void SpaceGate::Stop() {
   for (const Waiter& waiter : waiters) waiter.done(errors::Stopped());
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

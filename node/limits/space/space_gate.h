@@ -13,7 +13,7 @@
 #include "base/status.h"
 #include "node/limits/space/space_claim.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Admits requests that add data, before they are proposed, while this member's
 // disk and those of a quorum have headroom. When the measured headroom is used
@@ -127,4 +127,4 @@ class SpaceGate : public std::enable_shared_from_this<SpaceGate> {
   int64_t waiting_cost_ GUARDED_BY(mutex_) = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

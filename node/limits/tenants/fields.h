@@ -14,14 +14,14 @@
 // database store some of them too: see format.md.
 namespace strata::wire {
 
-void Fields(auto& io, std::pair<std::string, server::PrefixLimit>& m) {
+void Fields(auto& io, std::pair<std::string, node::PrefixLimit>& m) {
   io(1, "prefix", m.first, kAlways | kKey);
   io(2, "report_only", m.second.report_only);
   io(3, "max_bytes", m.second.bytes);
   io(4, "max_keys", m.second.keys);
 }
 
-void Fields(auto& io, std::pair<std::string, server::CallerLimits>& m) {
+void Fields(auto& io, std::pair<std::string, node::CallerLimits>& m) {
   io(1, "caller", m.first, kAlways | kNoKey);
   io(2, "report_only", m.second.report_only);
   io(3, "requests_per_second", m.second.requests_per_second);
@@ -31,15 +31,15 @@ void Fields(auto& io, std::pair<std::string, server::CallerLimits>& m) {
   io(7, "read_bytes_per_second", m.second.read_bytes_per_second);
 }
 
-void Fields(auto& io, server::Limits& m) {
+void Fields(auto& io, node::Limits& m) {
   io(1, "prefixes", m.prefixes);
   io(2, "callers", m.callers);
 }
 
-void Fields(auto& io, server::LimitChange& m) {
+void Fields(auto& io, node::LimitChange& m) {
   // If the change names one caller or one prefix, fields 1 and 2 repeat that
   // name for the audit log of an older server. The decoder discards them.
-  const server::Limits& named = m.set == server::Limits() ? m.remove : m.set;
+  const node::Limits& named = m.set == node::Limits() ? m.remove : m.set;
   std::optional<std::string_view> caller, prefix;
   if (named.callers.size() == 1) caller = named.callers.begin()->first;
   if (named.prefixes.size() == 1) prefix = named.prefixes.begin()->first;
@@ -50,7 +50,7 @@ void Fields(auto& io, server::LimitChange& m) {
   io(5, "set", m.set);
 }
 
-void Fields(auto& io, server::PrefixUsage& m) {
+void Fields(auto& io, node::PrefixUsage& m) {
   io(1, "prefix", m.prefix, kAlways | kKey);
   io(2, "estimated", m.estimated);
   io(4, "keys", m.keys);
@@ -61,7 +61,7 @@ void Fields(auto& io, server::PrefixUsage& m) {
   io(9, "kept_bytes", m.kept_bytes);
 }
 
-void Fields(auto& io, server::CallerUsage& m) {
+void Fields(auto& io, node::CallerUsage& m) {
   io(1, "caller", m.caller, kAlways | kNoKey);
   io(2, "address", m.address, kNoKey);
   io(3, "time_nanos", m.time);
@@ -80,7 +80,7 @@ void Fields(auto& io, server::CallerUsage& m) {
   io(23, "seconds_per_second", m.seconds_per_second, kAlways);
 }
 
-void Fields(auto& io, server::UsageReport& m) {
+void Fields(auto& io, node::UsageReport& m) {
   io(1, "member", m.member, kAlways | kId);
   io(2, "limits", m.limits);
   io(3, "callers", m.callers);

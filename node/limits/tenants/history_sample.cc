@@ -8,7 +8,7 @@
 #include "node/limits/tenants/prefix_scan.h"
 #include "node/limits/tenants/usage.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr int64_t kSampledRevisions = 8;  // of each span
@@ -145,4 +145,4 @@ std::vector<std::string> HistorySample::Largest(size_t max) const {
   return largest;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -12,7 +12,7 @@
 #include "base/types.h"
 #include "engine/store/store.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Estimates the history of each folder from a bounded sample: it divides the
 // revisions since the last compaction into equal spans, and reads the first few
@@ -56,4 +56,4 @@ class HistorySample {
   std::map<std::string, Size, std::less<>> sizes_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -10,7 +10,7 @@
 #include "engine/history/state/kept_state.h"
 #include "node/limits/tenants/prefix_scan.h"
 
-namespace strata::server {
+namespace strata::node {
 
 namespace keep = engine::keep;
 
@@ -102,4 +102,4 @@ std::map<std::string, double> KeptSample::Largest(size_t max) const {
   return largest;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "engine/store/store.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Estimates which folders and keys fill each rule of kept history. It visits
 // every block, and decompresses about a thousand for each rule. Used by one
@@ -32,4 +32,4 @@ class KeptSample {
   std::string next_row_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

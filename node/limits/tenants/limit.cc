@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "node/limits/tenants/fields.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 bool IsCallerName(std::string_view name) {
@@ -68,4 +68,4 @@ StatusOr<Limits> LimitChange::ApplyTo(Limits limits) const {
       " KiB; remove some first");
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

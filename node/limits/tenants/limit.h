@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "node/limits/callers/caller.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // What the keys with one prefix may hold; 0 is no limit.
 struct PrefixLimit {
@@ -55,4 +55,4 @@ struct LimitChange {
   Limits set = {};
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 #include <iterator>
 #include <utility>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // In units of engine::UsageScan, which take about a microsecond.
@@ -167,4 +167,4 @@ bool PrefixCounter::Advance(const AccountPtr& account, State least,
   return true;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -14,7 +14,7 @@
 #include "node/common/tasks.h"
 #include "node/limits/tenants/prefix_ledger.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Counts the outdated accounts of a ledger. Thread-safe.
 //
@@ -95,4 +95,4 @@ class PrefixCounter {
   Tasks tasks_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -7,7 +7,7 @@
 
 #include "node/auth/access.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 size_t AuthorBytesOf(const etcdserverpb::InternalRaftRequest& request) {
@@ -167,4 +167,4 @@ PrefixCharges PrefixGate::ChargesOf(const Ops& branch, const Compares& holding,
   return Combined(std::move(charges), std::plus<>());
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

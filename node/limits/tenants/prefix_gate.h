@@ -9,7 +9,7 @@
 #include "node/limits/tenants/prefix_counter.h"
 #include "node/limits/tenants/prefix_ledger.h"
 
-namespace strata::server {
+namespace strata::node {
 
 using PrefixCharges = std::vector<PrefixLedger::Charge>;
 
@@ -59,4 +59,4 @@ class PrefixGate {
   const AuthStore* const auth_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

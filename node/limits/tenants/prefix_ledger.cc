@@ -11,7 +11,7 @@
 #include "engine/store/pinned_reader.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Each write reads the first fields.
 struct alignas(64) PrefixLedger::Account {
@@ -373,4 +373,4 @@ void PrefixLedger::EndCount(const Count& count, Account* account) {
   }
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -18,7 +18,7 @@
 #include "node/limits/tenants/limit.h"
 #include "node/limits/tenants/usage.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The usage of each prefix that has a limit. A key counts for all its prefixes.
 // Thread-safe; SetLimits and the observer's calls come from the apply thread.
@@ -123,4 +123,4 @@ class PrefixLedger final : public engine::RowObserver {
   std::vector<uint64_t> heads_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -9,7 +9,7 @@
 #include "base/strings.h"
 #include "engine/key_value.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr int kPartsPerStep = 32;
@@ -214,4 +214,4 @@ Status PrefixScan::Finish(const engine::PinnedReader& reader) {
   return Status::Ok();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -10,7 +10,7 @@
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The live keys that begin with a prefix.
 struct PrefixSize {
@@ -87,4 +87,4 @@ class PrefixScan {
   std::vector<PrefixSize> result_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

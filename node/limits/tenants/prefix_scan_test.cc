@@ -9,7 +9,7 @@
 #include "node/proto/raft_internal.pb.h"
 #include "node/testing/sim_node.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 class PrefixScanTest : public testing::Test {
@@ -97,4 +97,4 @@ TEST_F(PrefixScanTest, KeysThatDifferOnlyAfterALongPrefixAreNotSplit) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

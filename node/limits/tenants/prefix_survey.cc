@@ -7,7 +7,7 @@
 
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 
 void PrefixSurvey::Run(Done done) {
   {
@@ -90,4 +90,4 @@ void PrefixSurvey::Finish(const Result& result) {
   for (const Done& done : waiting) done(result);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -14,7 +14,7 @@
 #include "node/limits/tenants/prefix_scan.h"
 #include "node/limits/tenants/usage.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Finds the prefixes with the most keys, live bytes and history, whether they
 // have a limit or not. It runs a PrefixScan, a HistorySample and a KeptSample
@@ -56,4 +56,4 @@ class PrefixSurvey {
   Tasks tasks_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr std::string_view kLimitsRecord = "limits";
@@ -38,4 +38,4 @@ StatusOr<Limits> ReadLimits(const engine::Store& store) {
   return DataLossError("the table of limits has an invalid record");
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -5,7 +5,7 @@
 #include "node/proto/raft_internal.pb.h"
 #include "node/limits/tenants/limit.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The log entry for `change`. To etcd and older releases it lists the alarms.
 etcdserverpb::InternalRaftRequest LimitRequest(const LimitChange& change);
@@ -26,4 +26,4 @@ StatusOr<Limits> ApplyLimitChange(
 
 StatusOr<Limits> ReadLimits(const engine::Store& store);
 
-}  // namespace strata::server
+}  // namespace strata::node

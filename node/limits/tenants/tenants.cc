@@ -10,7 +10,7 @@
 #include "node/limits/callers/ledger.h"
 #include "node/limits/tenants/stored_limits.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // A start has other work to do.
@@ -132,4 +132,4 @@ void Tenants::Stop() {
   counter_.Stop();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

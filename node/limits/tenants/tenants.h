@@ -17,7 +17,7 @@
 #include "node/limits/tenants/prefix_survey.h"
 #include "node/limits/tenants/usage.h"
 
-namespace strata::server {
+namespace strata::node {
 
 class CallerLedger;  // node/limits/callers/ledger.h
 
@@ -83,4 +83,4 @@ class Tenants {
   PrefixSurvey survey_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

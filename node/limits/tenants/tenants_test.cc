@@ -15,7 +15,7 @@
 #include "node/testing/requests.h"
 #include "node/testing/sim_node.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using requests::Request;
@@ -413,4 +413,4 @@ TEST(LimitsTest, TheStoredFormatIsAsDocumented) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

@@ -2,7 +2,7 @@
 
 #include "node/limits/tenants/fields.h"
 
-namespace strata::server {
+namespace strata::node {
 
 std::string UsageReport::Encode() const { return wire::Encode(*this); }
 
@@ -12,4 +12,4 @@ StatusOr<UsageReport> UsageReport::Decode(std::string_view bytes) {
   return InvalidArgumentError("cannot decode the report of usage");
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

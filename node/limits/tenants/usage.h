@@ -10,7 +10,7 @@
 #include "node/limits/callers/caller.h"
 #include "node/limits/tenants/limit.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The gRPC methods. Their messages are in node/proto/strata.proto.
 inline constexpr char kSetLimitsMethod[] = "/strata.Tenants/SetLimits";
@@ -61,4 +61,4 @@ struct UsageReport {
   uint64_t kept_bytes = 0;  // outside the quota
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

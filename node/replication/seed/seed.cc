@@ -16,7 +16,7 @@
 #include "snapshot/db_snapshot.h"
 #include "strata/level.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using engine::Table;
@@ -215,4 +215,4 @@ StatusOr<Seeded> SeedLog(engine::Backend* database, Replication* log,
   return Seeder(database, log, options).Run();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

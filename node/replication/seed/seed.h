@@ -13,7 +13,7 @@
 
 // Seeds a shared log from a database that is no instance's directory
 // (node/replication/shared/format.md).
-namespace strata::server {
+namespace strata::node {
 
 struct SeedOptions {
   // Records to add to the meta table.
@@ -44,4 +44,4 @@ struct Seeded {
 StatusOr<Seeded> SeedLog(engine::Backend* database, Replication* log,
                          const SeedOptions& options);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -15,7 +15,7 @@
 #include "node/proto/raft_internal.pb.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 
 void Appender::Add(const Envelope& header, std::unique_ptr<Proposal> proposal) {
   const uint64_t count = ++pending_;
@@ -138,4 +138,4 @@ void Appender::Expire() {
   }
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

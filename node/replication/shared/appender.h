@@ -14,7 +14,7 @@
 #include "node/replication/shared/envelope.h"
 #include "node/replication/shared/shared_context.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Appends this instance's entries, and keeps their proposals until they are
 // applied. One call of Append is in flight; entries that arrive during it form
@@ -70,4 +70,4 @@ class Appender {
   CallThread thread_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

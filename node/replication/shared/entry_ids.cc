@@ -8,7 +8,7 @@
 #include "node/replication/shared/envelope.h"
 #include "node/replication/shared/log_state.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 uint64_t EntryId(uint64_t writer, uint64_t sequence) {
@@ -59,4 +59,4 @@ uint64_t SharedEntryIds::Read(LogIndex index) {
   return waited == std::future_status::ready ? id.get() : 0;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -11,7 +11,7 @@
 #include "node/replication/shared/shared_context.h"
 #include "node/state/entry_observer.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The ids of a shared log's entries, which follow from their writers and
 // sequences (format.md). REQUIRES: the plug-in is stopped before this object is
@@ -34,4 +34,4 @@ class SharedEntryIds final : public EntryIds {
   const std::unique_ptr<Loop> thread_ = NewLazyLoop("strata-ids");
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

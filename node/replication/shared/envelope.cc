@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr char kEnvelopeVersion = 1;
@@ -75,4 +75,4 @@ std::string SharedEntryName(LogIndex index) {
   return "entry " + std::to_string(index.value()) + " of the replication log";
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

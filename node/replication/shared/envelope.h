@@ -8,7 +8,7 @@
 #include "base/types.h"
 #include "strata/replication.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The header of an entry in a shared log. format.md has the bytes.
 struct Envelope {
@@ -52,4 +52,4 @@ StatusOr<Envelope> DecodeEnvelope(const Replication::Entry& entry,
 // "entry 7 of the replication log"
 std::string SharedEntryName(LogIndex index);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -10,7 +10,7 @@
 #include "node/stats/node_stats.h"
 #include "snapshot/db_snapshot.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Writes the database to the path of index 0. Returns the plug-in's index.
@@ -91,4 +91,4 @@ Status RemoveFetched(Env* env, const std::string& snap_directory) {
                               /*keep=*/LogIndex(UINT64_MAX));
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -7,7 +7,7 @@
 #include "node/replication/shared/log_state.h"
 #include "strata/replication.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Fetches the log's newest snapshot into `snap_directory`, and verifies it.
 // Returns its state; the file is at IncomingDatabasePath of the state's index.
@@ -19,4 +19,4 @@ StatusOr<LogState> FetchDatabase(Replication* log, const NodeDeps& world,
 // Removes what FetchDatabase has left in `snap_directory`.
 Status RemoveFetched(Env* env, const std::string& snap_directory);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 bool NeedsOperator(Code code) {
@@ -121,4 +121,4 @@ void GuardedLog::StopIfStalled(const char* setting) {
   if (exceeded_.exchange(setting) == nullptr) Stop();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -12,7 +12,7 @@
 #include "base/types.h"
 #include "strata/replication.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Calls a plug-in. Exceptions become errors, and every error names the method.
 // An error is Unavailable unless its code has a meaning in the contract, or
@@ -57,4 +57,4 @@ class GuardedLog final : public Replication {
   std::atomic<uint64_t> stored_bytes_ = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

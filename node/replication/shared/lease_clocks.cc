@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 Time AfterTtl(Time from, int64_t ttl_seconds) {
@@ -88,4 +88,4 @@ std::vector<LeaseClocks::Left> LeaseClocks::List(Time now) const {
   return all;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

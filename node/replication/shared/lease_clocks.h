@@ -11,7 +11,7 @@
 #include "base/loop.h"
 #include "base/types.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // When the leases of a shared log end, by this instance's clock. The instance
 // knows only bounds for the time at which an entry was committed, so it keeps
@@ -68,4 +68,4 @@ class LeaseClocks {
   size_t unknown_ = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

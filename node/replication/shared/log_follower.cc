@@ -12,7 +12,7 @@
 #include "node/replication/shared/fetch_snapshot.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr Duration kReadWait = std::chrono::milliseconds(500);
@@ -322,4 +322,4 @@ void LogFollower::Join() {
   if (installed_.valid()) installed_.wait();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -13,7 +13,7 @@
 #include "node/replication/shared/shared_context.h"
 #include "node/replication/shared/shared_leases.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Keeps the store up to date: reads the log and applies it, or installs the
 // log's snapshot if the next entry was trimmed. Sets SharedContext::trouble,
@@ -95,4 +95,4 @@ class LogFollower {
   CallThread thread_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -12,7 +12,7 @@
 #include "engine/meta.h"
 #include "engine/store/lease_table.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using engine::Table;
@@ -250,4 +250,4 @@ Status LogState::CheckFollows(const LogState& earlier) const {
   return Status::Ok();
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -13,7 +13,7 @@
 #include "node/directory/stored_cluster.h"
 #include "node/replication/shared/envelope.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // A shared log has no elections, so all its entries have this term.
 inline constexpr Term kSharedTerm = Term(1);
@@ -97,4 +97,4 @@ class LogState {
   uint64_t log_bytes_ = 0;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -9,7 +9,7 @@
 #include "node/common/errors.h"
 #include "snapshot/db_snapshot.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // A snapshot waits for this share of the database in the log, which bounds the
@@ -140,4 +140,4 @@ void LogTrimmer::Finish(const Status& status) {
       {{"error", status}, {"pause-seconds", pause_ / std::chrono::seconds(1)}});
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -6,7 +6,7 @@
 #include "node/replication/shared/appender.h"
 #include "node/replication/shared/shared_context.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Keeps the shared log short. When it has grown enough, the leader stores a
 // snapshot, reports that in an entry, and trims the log up to the snapshot
@@ -50,4 +50,4 @@ class LogTrimmer {
   CallThread thread_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

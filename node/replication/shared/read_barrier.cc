@@ -7,7 +7,7 @@
 #include "base/limits.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 
 void ReadBarrier::Add(const Done& done) {
   const bool fits = ++pending_ <= limits::kMaxPendingReads;
@@ -83,4 +83,4 @@ void ReadBarrier::AnswerFirst(Reads* reads, const Status& status) {
   done(status);
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

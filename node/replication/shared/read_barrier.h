@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "node/replication/shared/shared_context.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Serves linearizable reads. All reads that wait share the next call of
 // LastIndex, which begins after they arrived, and then wait until that index is
@@ -51,4 +51,4 @@ class ReadBarrier {
   CallThread thread_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

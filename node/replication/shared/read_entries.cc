@@ -9,7 +9,7 @@
 #include "node/replication/shared/log_state.h"
 #include "node/state/command.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // Each entry is appended once. So if the log has this one, at the same index,
@@ -75,4 +75,4 @@ ReadOutcome ReadEntries(Replication* log, const ReadPlan& plan) {
   return outcome;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

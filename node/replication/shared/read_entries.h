@@ -9,7 +9,7 @@
 #include "node/replication/shared/envelope.h"
 #include "strata/replication.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Where to read a shared log, and how to verify it.
 struct ReadPlan {
@@ -42,4 +42,4 @@ struct ReadOutcome {
 // Returns none from a log that has another entry at plan.index. Blocks.
 ReadOutcome ReadEntries(Replication* log, const ReadPlan& plan);
 
-}  // namespace strata::server
+}  // namespace strata::node

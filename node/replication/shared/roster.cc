@@ -12,7 +12,7 @@
 #include "base/wire.h"
 #include "node/common/errors.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr Duration kAnnounceInterval = std::chrono::seconds(2);
@@ -325,4 +325,4 @@ void Roster::Describe(ReplicatorStatus* status) const {
   status->trouble = trouble_;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

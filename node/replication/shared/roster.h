@@ -17,7 +17,7 @@
 #include "node/replication/shared/shared_context.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // The servers that run on a shared log, and their leader. Each one announces
 // itself every few seconds, and one that falls silent is dropped. A start, a
@@ -109,4 +109,4 @@ class Roster {
   CallThread thread_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

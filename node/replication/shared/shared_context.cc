@@ -4,7 +4,7 @@
 
 #include "node/replication/lost_log.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // The least time between two lines with the same message.
@@ -51,4 +51,4 @@ bool SharedContext::Report(std::string_view message, const Status& error) {
   return true;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -25,7 +25,7 @@
 #include "node/replication/shared/log_state.h"
 #include "node/stats/node_stats.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // What this instance's user calls NodeOptions::replication_timeout.
 inline const char* TimeoutSetting(const NodeOptions& options) {
@@ -222,4 +222,4 @@ class CallThread {
   std::unique_ptr<Loop> thread_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -24,7 +24,7 @@
 #include "node/state/cluster.h"
 #include "snapshot/db_snapshot.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr uint64_t kMaxMarkerBytes = 4096;
@@ -351,4 +351,4 @@ uint64_t RandomId(const NodeDeps& world) {
   return std::max<uint64_t>(1, LoadBig64(bytes.data()));
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -7,7 +7,7 @@
 #include "node/directory/data_dir.h"
 #include "node/common/options.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Opens or creates the directory of an instance of world.replication. It has a
 // database and no log of its own. An existing copy is opened without a call of
@@ -26,4 +26,4 @@ StatusOr<DataDir> OpenSharedDir(
 // A random number that is not 0, from world.secrets.
 uint64_t RandomId(const NodeDeps& world);
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -18,7 +18,7 @@
 #include "node/proto/raft_internal.pb.h"
 #include "node/state/entry_stamp.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // A longer wait for the log is an interruption. A client that renews after a
@@ -381,4 +381,4 @@ void SharedLeases::ExpireDueAt(Time time) {
   }
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -17,7 +17,7 @@
 #include "node/replication/shared/lease_clocks.h"
 #include "node/replication/shared/shared_context.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Leases on a shared log. Renewals are entries, so every instance tracks every
 // lease, and a new leader continues with the time that is left. An instance
@@ -105,4 +105,4 @@ class SharedLeases final : public LeaseKeeper {
   LeaseClocks clocks_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

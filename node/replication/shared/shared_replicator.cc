@@ -13,7 +13,7 @@
 #include "node/common/errors.h"
 #include "node/replication/shared/shared_dir.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr Duration kTickInterval = std::chrono::milliseconds(50);
@@ -252,4 +252,4 @@ void SharedReplicator::Stop() {
   RunAndWait(context_.loop, [] {});
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

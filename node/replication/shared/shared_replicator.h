@@ -19,7 +19,7 @@
 #include "node/replication/shared/shared_context.h"
 #include "node/replication/shared/shared_leases.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // One of any number of instances that share a log (strata/replication.h). An
 // entry is decided when the plug-in delivers it. Nothing is written locally
@@ -125,4 +125,4 @@ class SharedReplicator final : public Replicator {
   Lifetime lifetime_;  // ended by Stop; guards the timer
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

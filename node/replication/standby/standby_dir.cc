@@ -15,7 +15,7 @@
 #include "node/directory/stored_cluster.h"
 #include "node/state/cluster.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 // A compaction may have removed all changes of the newest revisions.
@@ -131,4 +131,4 @@ StatusOr<DataDir> OpenStandbyDir(const NodeOptions& options,
   return dir;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

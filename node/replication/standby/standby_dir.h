@@ -12,7 +12,7 @@
 
 // A standby's directory has a database and no log. Its position in the source
 // is the database's applied index, which is flushed with the data.
-namespace strata::server {
+namespace strata::node {
 
 // What a database says about itself.
 struct DatabaseSummary {
@@ -37,4 +37,4 @@ StatusOr<DatabaseSummary> FetchStandbyDatabase(
 StatusOr<DataDir> OpenStandbyDir(const NodeOptions& options,
                                  const NodeDeps& world);
 
-}  // namespace strata::server
+}  // namespace strata::node

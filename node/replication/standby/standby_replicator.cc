@@ -11,7 +11,7 @@
 #include "node/common/errors.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr Duration kPollInterval = std::chrono::milliseconds(500);
@@ -245,4 +245,4 @@ void StandbyReplicator::Stop() {
   RunAndWait(loop_, [] {});
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

@@ -20,7 +20,7 @@
 #include "node/replication/standby/standby_requests.h"
 #include "node/state/cluster.h"
 
-namespace strata::server {
+namespace strata::node {
 
 // Applies the entries of NodeDeps::source, answers queries from its own state,
 // and refuses every other proposal. It holds one batch at a time, and applies
@@ -106,4 +106,4 @@ class StandbyReplicator final : public Replicator {
   std::future<void> installed_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

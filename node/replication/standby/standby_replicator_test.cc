@@ -12,7 +12,7 @@
 #include "node/testing/sim_node.h"
 #include "node/testing/sim_primary.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -251,4 +251,4 @@ TEST_F(StandbyTest, ResumesAfterAPowerLossAtEveryOperation) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node

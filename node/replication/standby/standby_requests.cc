@@ -12,7 +12,7 @@
 #include "node/state/command.h"
 #include "node/limits/tenants/stored_limits.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 Status Prepare(const EntrySource::Batch& batch, LogIndex expected,
@@ -79,4 +79,4 @@ std::vector<LeaseId> StandbyLeases::Leases() const {
   return ids;
 }
 
-}  // namespace strata::server
+}  // namespace strata::node

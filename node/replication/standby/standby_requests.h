@@ -12,7 +12,7 @@
 #include "node/replication/replicator.h"
 
 // What a standby does with its clients' requests and its source's entries.
-namespace strata::server {
+namespace strata::node {
 
 // Whether the request changes no table: a login, or a question about users,
 // roles or alarms. Other members send these through the log.
@@ -46,4 +46,4 @@ class StandbyLeases final : public LeaseKeeper {
   const engine::Store* const store_;
 };
 
-}  // namespace strata::server
+}  // namespace strata::node

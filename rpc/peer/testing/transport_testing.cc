@@ -83,7 +83,7 @@ Member::Member(uint64_t id, uint64_t cluster, const NodeLoops& loops,
                const raft::SnapshotSendOptions& snapshots)
     : id(id),
       transport(PeerTransport::New(Logger::Null(), nullptr, snapshots, loops,
-                                   server::NewEntryAdapter)) {
+                                   node::NewEntryAdapter)) {
   inbox.on_receive = std::move(on_receive);
   Listen(0);
   transport->Identify({.member = MemberId(id),

@@ -39,7 +39,7 @@ Status Await(const auto& begin) {
 class ServerProgram final : public Program {
  public:
   static StatusOr<std::unique_ptr<Program>> Open(Env* env) {
-    server::NodeOptions options;
+    node::NodeOptions options;
     options.data_dir = kDirectory;
     options.initial_advertise_peer_urls = {"http://localhost:2380"};
     options.advertise_client_urls = {"http://localhost:2379"};
@@ -52,7 +52,7 @@ class ServerProgram final : public Program {
     options.max_wals = options.max_snapshots = 3;
     options.wal_segment_bytes = 64 << 10;
     auto program = std::make_unique<ServerProgram>();
-    const server::NodeDeps world = {.env = env,
+    const node::NodeDeps world = {.env = env,
                                     .loop = program->loop_.get(),
                                     .flusher = program->flusher_.get(),
                                     .background = program->background_.get(),
@@ -60,7 +60,7 @@ class ServerProgram final : public Program {
                                     .log = program->log_.get(),
                                     .logger = Logger::Null(),
                                     .on_fatal = [](const Status&) {}};
-    ASSIGN_OR_RETURN(program->node_, server::Node::Open(options, world));
+    ASSIGN_OR_RETURN(program->node_, node::Node::Open(options, world));
     return program;
   }
 
@@ -121,7 +121,7 @@ class ServerProgram final : public Program {
   const std::unique_ptr<Loop> flusher_ = NewThreadedLoop("flusher");
   const std::unique_ptr<Loop> log_ = NewThreadedLoop("log");
   const std::unique_ptr<Loop> loop_ = NewThreadedLoop("node");
-  std::unique_ptr<server::Node> node_;
+  std::unique_ptr<node::Node> node_;
 };
 
 // A command is "key=value", or "key" for a delete. A snapshot is a list of

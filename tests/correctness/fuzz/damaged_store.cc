@@ -240,9 +240,9 @@ using LogRecord = std::pair<wal::RecordType, std::string>;
 std::vector<LogRecord> MakeLogRecords(int64_t first) {
   using enum wal::RecordType;
   std::vector<LogRecord> records = {
-      {kMetadata, server::EncodeLogOwner({kMember, ClusterId(1)})}};
+      {kMetadata, node::EncodeLogOwner({kMember, ClusterId(1)})}};
   if (first < kFirst) {
-    const server::FirstLog log = server::MakeFirstLog({OnlyMember()});
+    const node::FirstLog log = node::MakeFirstLog({OnlyMember()});
     records.emplace_back(kSnapshot, wal::EncodeSnapshot({}));
     records.emplace_back(kEntry, raft::EncodeEntry(log.entries[0]));
   }

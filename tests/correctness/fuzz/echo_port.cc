@@ -51,7 +51,7 @@ std::vector<rpc::HttpRoute> EchoRoutes() {
 }
 
 std::unique_ptr<rpc::GrpcServer> EchoGrpcServer() {
-  const auto unary = [](const server::Credentials&, std::string_view request,
+  const auto unary = [](const node::Credentials&, std::string_view request,
                         google::protobuf::Arena*, const rpc::Reply& reply) {
     reply(std::string(request));
   };

@@ -10,7 +10,7 @@
 #include "tests/correctness/fuzz/checks.h"
 #include "tests/correctness/fuzz/input.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 constexpr LogIndex kIndex(7);
@@ -41,14 +41,14 @@ void TestEnvelope(std::string_view bytes) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node
 
 namespace strata::fuzz {
 
 std::vector<std::string> Samples() {
-  using Kind = server::Envelope::Kind;
-  const auto body = [](const server::Envelope& header, const char* payload) {
-    return server::EncodeEnvelope(header, payload).substr(sizeof(uint32_t));
+  using Kind = node::Envelope::Kind;
+  const auto body = [](const node::Envelope& header, const char* payload) {
+    return node::EncodeEnvelope(header, payload).substr(sizeof(uint32_t));
   };
   return {body({Kind::kExpire, true, 1, 300, LeaseId(-1), LogIndex(5)}, "data"),
           body({.kind = Kind::kProbe, .announcement = "\x08\x01"}, "")};
@@ -58,7 +58,7 @@ std::vector<std::string> Samples() {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view bytes = strata::fuzz::BytesOf(data, size);
-  strata::server::TestEnvelope(bytes);
-  strata::server::TestEnvelope(strata::fuzz::WithChecksum(bytes));
+  strata::node::TestEnvelope(bytes);
+  strata::node::TestEnvelope(strata::fuzz::WithChecksum(bytes));
   return 0;
 }

@@ -19,7 +19,7 @@ namespace {
 constexpr char kSecret[] = "the secret of the members";
 
 std::string Signed(const std::string& text, const std::string& secret) {
-  const auto key = server::JwtKey::New("HS256", "", secret).value();
+  const auto key = node::JwtKey::New("HS256", "", secret).value();
   return text + "." + EncodeBase64Url(key->Sign(text).value());
 }
 
@@ -30,7 +30,7 @@ void TestToken(std::string_view input) {
   SimWorld world;
   const auto clock = world.NewLoop("clock");
   const auto tokens =
-      server::JwtTokens::New(
+      node::JwtTokens::New(
           {.method = "HS256", .private_key_file = "keys/secret"}, &env,
           clock.get(), Logger::Null())
           .value();

@@ -9,7 +9,7 @@
 #include "tests/correctness/fuzz/checks.h"
 #include "tests/correctness/fuzz/input.h"
 
-namespace strata::server {
+namespace strata::node {
 namespace {
 
 Limits SomeLimits() {
@@ -36,21 +36,21 @@ void TestLimitChange(std::string_view bytes) {
 }
 
 }  // namespace
-}  // namespace strata::server
+}  // namespace strata::node
 
 namespace strata::fuzz {
 
 std::vector<std::string> Samples() {
-  const server::Limits limits = server::SomeLimits();
+  const node::Limits limits = node::SomeLimits();
   return {limits.Encode(),
-          server::LimitChange{.remove_all = true, .set = limits}.Encode(),
-          server::LimitChange{.remove = limits}.Encode()};
+          node::LimitChange{.remove_all = true, .set = limits}.Encode(),
+          node::LimitChange{.remove = limits}.Encode()};
 }
 
 }  // namespace strata::fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  strata::server::TestLimits(strata::fuzz::BytesOf(data, size));
-  strata::server::TestLimitChange(strata::fuzz::BytesOf(data, size));
+  strata::node::TestLimits(strata::fuzz::BytesOf(data, size));
+  strata::node::TestLimitChange(strata::fuzz::BytesOf(data, size));
   return 0;
 }

@@ -20,7 +20,7 @@ namespace strata::fuzz {
 namespace {
 
 namespace peer = rpc::peer;
-namespace rejoin = server::rejoin;
+namespace rejoin = node::rejoin;
 
 enum Kind : char {
   kMessages,
@@ -39,8 +39,8 @@ void TestContents(const raft::Message& message) {
   for (const raft::Entry& entry : message.entries) {
     if (entry.type != raft::EntryType::kNormal) {
       raft::DecodeConfChangeEntry(entry).status().IgnoreError();
-    } else if (const auto mark = server::DecodeMark(entry.data)) {
-      CHECK(server::IsMark(server::EncodeMark(*mark)));
+    } else if (const auto mark = node::DecodeMark(entry.data)) {
+      CHECK(node::IsMark(node::EncodeMark(*mark)));
     }
   }
 }
@@ -72,14 +72,14 @@ void TestZstd(std::string_view bytes) {
 }
 
 void TestGreeting(std::string_view bytes) {
-  const auto a = server::DecodeGreeting(bytes);
+  const auto a = node::DecodeGreeting(bytes);
   if (!a) return;
-  CHECK(server::DecodeGreeting(server::EncodeGreeting(*a)) == a);
-  server::DescribeHistory(a->history);
-  const auto b = server::DecodeGreeting(bytes.substr(0, bytes.size() / 2));
+  CHECK(node::DecodeGreeting(node::EncodeGreeting(*a)) == a);
+  node::DescribeHistory(a->history);
+  const auto b = node::DecodeGreeting(bytes.substr(0, bytes.size() / 2));
   if (!b) return;
-  CHECK(server::Relate(*a, *b) == server::Relate(*b, *a));
-  server::Overwrites(a->history, b->history);
+  CHECK(node::Relate(*a, *b) == node::Relate(*b, *a));
+  node::Overwrites(a->history, b->history);
 }
 
 template <typename Decode>
@@ -122,7 +122,7 @@ void TestHeaders(std::string_view lines) {
 }
 
 template <typename Encoder>
-std::string SampleStream(Encoder encoder, const server::Lineage& lineage) {
+std::string SampleStream(Encoder encoder, const node::Lineage& lineage) {
   std::string out;
   raft::Message append{.type = raft::MessageType::kAppend,
                        .to = MemberId(1),
@@ -134,7 +134,7 @@ std::string SampleStream(Encoder encoder, const server::Lineage& lineage) {
        {raft::EntryType::kNormal, raft::EntryType::kConfChange}) {
     append.entries = {{Term(3), append.index + 1, type,
                        type == raft::EntryType::kNormal
-                           ? server::EncodeMark({lineage, 5})
+                           ? node::EncodeMark({lineage, 5})
                            : raft::EncodeConfChange({})}};
     encoder.Encode(append, &out);
     encoder.EncodeHeartbeat(&out);
@@ -162,7 +162,7 @@ std::vector<std::string> Samples() {
       R"([{"id":1,"peerURLs":["http://a:1"],"name":"a","isLearner":true}])";
   const std::vector records = {
       peer::DecodeMembersJson(members).value().members.begin()->second};
-  const std::string greeting = server::EncodeGreeting(
+  const std::string greeting = node::EncodeGreeting(
       {.process = 1, .history = {.epochs = {{}, {}}, .applied = LogIndex(9)}});
   const auto sample = [](Kind kind, const std::string& bytes) {
     return static_cast<char>(kind) + bytes;

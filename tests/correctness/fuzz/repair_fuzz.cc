@@ -8,7 +8,7 @@
 #include "node/repair/repair.h"
 #include "tests/correctness/fuzz/damaged_store.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 void TestRepair(const fuzz::DamagedStore& store) {
@@ -36,7 +36,7 @@ void TestRepair(const fuzz::DamagedStore& store) {
 }
 
 }  // namespace
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair
 
 namespace strata::fuzz {
 
@@ -45,7 +45,7 @@ std::vector<std::string> Samples() { return DamagedStoreSamples(); }
 }  // namespace strata::fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  strata::server::repair::TestRepair(
+  strata::node::repair::TestRepair(
       strata::fuzz::MakeDamagedStore({data, size}));
   return 0;
 }

@@ -13,7 +13,7 @@
 #include "tests/correctness/fuzz/checks.h"
 #include "tests/correctness/fuzz/damaged_store.h"
 
-namespace strata::server::repair {
+namespace strata::node::repair {
 namespace {
 
 const std::string kMember = JoinPath(fuzz::kDamagedDirectory, "member");
@@ -81,7 +81,7 @@ void TestReaders(const fuzz::DamagedStore& store) {
 }
 
 }  // namespace
-}  // namespace strata::server::repair
+}  // namespace strata::node::repair
 
 namespace strata::fuzz {
 
@@ -90,7 +90,7 @@ std::vector<std::string> Samples() { return DamagedStoreSamples(); }
 }  // namespace strata::fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  strata::server::repair::TestReaders(
+  strata::node::repair::TestReaders(
       strata::fuzz::MakeDamagedStore({data, size}));
   return 0;
 }

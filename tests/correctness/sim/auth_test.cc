@@ -33,8 +33,8 @@ class AuthTest : public testing::TestWithParam<uint64_t> {
     CHECK(cluster_.WaitForLeader() != nullptr);
   }
 
-  static server::NodeOptions Options() {
-    server::NodeOptions options;
+  static node::NodeOptions Options() {
+    node::NodeOptions options;
     options.auth.bcrypt_cost = 4;
     return options;
   }
@@ -180,7 +180,7 @@ TEST_P(AuthTest, NothingIsWrittenWithoutTheRight) {
     }
   }
   for (size_t i = 1; i < cluster_.size(); ++i) {
-    server::Node* const node = cluster_.member(i).node();
+    node::Node* const node = cluster_.member(i).node();
     EXPECT_EQ(node->store()->revision(), first.revision());
     EXPECT_EQ(node->auth()->store().revision(),
               cluster_.member(0).node()->auth()->store().revision());

@@ -212,7 +212,7 @@ TEST(BareMajorityTest, AMemberStopsIfItsLeaderLacksCommittedEntries) {
   Member* const holder = run.RollTheVictimBack();
   ASSERT_FALSE(holder->fatal().ok());
   EXPECT_THAT(holder->fatal().ToString(), testing::HasSubstr("only copy"));
-  EXPECT_FALSE(server::rejoin::MayHeal(holder->fatal()));
+  EXPECT_FALSE(node::rejoin::MayHeal(holder->fatal()));
   EXPECT_FALSE(run.cluster().Get(holder, "key1").ok());
   EXPECT_TRUE(ReadHere(holder, "key10"));
 }
@@ -220,7 +220,7 @@ TEST(BareMajorityTest, AMemberStopsIfItsLeaderLacksCommittedEntries) {
 TEST(BareMajorityTest,
      AutoRejoinDoesNotReplaceAMemberThatItsLeaderContradicts) {
   EXPECT_FALSE(
-      server::rejoin::MayHeal(raft::LeaderLacksEntryError(LogIndex(1))));
+      node::rejoin::MayHeal(raft::LeaderLacksEntryError(LogIndex(1))));
 }
 
 // All members have lost power in the middle of a write.

@@ -36,7 +36,7 @@ std::string Flat(rpc::StreamMessage message) {
 
 }  // namespace
 
-ClientNetwork::Served::Served(SimWorld* world, server::Node* node)
+ClientNetwork::Served::Served(SimWorld* world, node::Node* node)
     : worker(world->NewLoop("worker")),
       claims(world->NewLoop("claims")),
       services(std::make_unique<rpc::Services>(
@@ -46,7 +46,7 @@ ClientNetwork::Served::Served(SimWorld* world, server::Node* node)
                             .copier = worker.get(),
                             .claims = claims.get()},
           rpc::KvOptions())) {
-  const rpc::UnaryMethod erase = member::EraseMethod(node, nullptr, {}, {});
+  const rpc::UnaryMethod erase = server::EraseMethod(node, nullptr, {}, {});
   for (const auto& some :
        {services->Methods(), services->OwnMethods(), {erase}}) {
     for (const rpc::UnaryMethod& method : some)
@@ -70,7 +70,7 @@ class ClientNetwork::ServerStream
         reader_(std::move(reader)) {}
 
   // --- the member's end ---
-  server::Credentials credentials() const override { return {.token = token_}; }
+  node::Credentials credentials() const override { return {.token = token_}; }
   bool Writable() const override { return true; }
   void Write(rpc::StreamMessage message) override {
     ToClient([this, bytes = Flat(std::move(message))] {
@@ -377,7 +377,7 @@ std::unique_ptr<client::Connector> ClientNetwork::NewConnector(Loop* loop) {
 
 Member* ClientNetwork::Find(const std::string& name) {
   for (size_t i = 0; i < cluster_->size(); ++i) {
-    const server::NodeOptions& options = cluster_->member(i).options();
+    const node::NodeOptions& options = cluster_->member(i).options();
     if (options.name == name ||
         options.advertise_client_urls[0] == "http://" + name + ":2379") {
       return &cluster_->member(i);

@@ -42,7 +42,7 @@ class ClientNetwork {
 
   // A member's services, from one start until it stops.
   struct Served {
-    explicit Served(SimWorld* world, server::Node* node);
+    explicit Served(SimWorld* world, node::Node* node);
 
     std::unique_ptr<SimLoop> worker, claims;
     std::unique_ptr<rpc::Services> services;

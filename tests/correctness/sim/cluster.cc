@@ -24,7 +24,7 @@ Cluster::Cluster(const ClusterOptions& options)
     initial_cluster_ += "m" + std::to_string(i) + "=" + UrlsOf(i)[0];
   }
   const auto known =
-      server::ParseInitialCluster(initial_cluster_, "etcd-cluster");
+      node::ParseInitialCluster(initial_cluster_, "etcd-cluster");
   CHECK_OK(known);
   for (size_t i = 0; i < options.members; ++i) {
     members_.push_back(std::make_unique<Member>(&world_, &network_,
@@ -41,8 +41,8 @@ std::vector<std::string> Cluster::UrlsOf(size_t number) {
   return {"http://10.0.0." + std::to_string(number + 1) + ":2380"};
 }
 
-server::NodeOptions Cluster::OptionsOf(size_t number) const {
-  server::NodeOptions options = options_.node;
+node::NodeOptions Cluster::OptionsOf(size_t number) const {
+  node::NodeOptions options = options_.node;
   if (options.wal_segment_bytes == limits::kLogSegmentBytes) {
     options.wal_segment_bytes = 64 << 10;  // so that tests cross them
   }
@@ -66,7 +66,7 @@ Member* Cluster::Leader() {
   Term term;
   for (auto& member : members_) {
     if (!member->up()) continue;
-    const server::ReplicatorStatus status = member->node()->replication();
+    const node::ReplicatorStatus status = member->node()->replication();
     if (status.leader == member->id() && status.term > term) {
       leader = member.get();
       term = status.term;
@@ -113,10 +113,10 @@ Member* Cluster::AddNew(size_t from, MemberId id,
     member->set_may_found(false);
     return member;
   }
-  server::NodeOptions options = OptionsOf(members_.size());
+  node::NodeOptions options = OptionsOf(members_.size());
   options.initial_advertise_peer_urls = urls;
   const snapshot::Membership known = members_[from]->node()->membership();
-  server::ExistingCluster join{.id = members_[from]->node()->cluster_id(),
+  node::ExistingCluster join{.id = members_[from]->node()->cluster_id(),
                                .self = id};
   for (const auto& [other, record] : known.members) {
     join.members.push_back(record);
@@ -132,20 +132,20 @@ Member* Cluster::AddEmpty() {
   const size_t number = members_.size();
   initial_cluster_ += ",m" + std::to_string(number) + "=" + UrlsOf(number)[0];
   members_.push_back(std::make_unique<Member>(
-      &world_, &network_, server::MakeMemberId(UrlsOf(number), "etcd-cluster"),
+      &world_, &network_, node::MakeMemberId(UrlsOf(number), "etcd-cluster"),
       OptionsOf(number), options_.seed * 1000 + number * 100));
   return members_.back().get();
 }
 
-StatusOr<server::ApplyResult> Cluster::Propose(
+StatusOr<node::ApplyResult> Cluster::Propose(
     Member* member, etcdserverpb::InternalRaftRequest request) {
-  return server::ProposeAndWait(&world_, member->node(), std::move(request),
+  return node::ProposeAndWait(&world_, member->node(), std::move(request),
                                 kPatience);
 }
 
 StatusOr<Revision> Cluster::Put(Member* member, std::string_view key,
                                 std::string_view value) {
-  ASSIGN_OR_RETURN(const server::ApplyResult result,
+  ASSIGN_OR_RETURN(const node::ApplyResult result,
                    Propose(member, requests::Put(key, value)));
   return std::get<PutResult>(result).revision;
 }
@@ -183,7 +183,7 @@ StatusOr<std::optional<std::string>> Cluster::Get(Member* member,
 }
 
 std::optional<std::string> ReadHere(Member* member, std::string_view key) {
-  return server::ReadValue(member->node(), key);
+  return node::ReadValue(member->node(), key);
 }
 
 void FlipValue(Member* member, const std::string& value) {

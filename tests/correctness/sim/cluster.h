@@ -17,7 +17,7 @@ namespace strata::sim {
 struct ClusterOptions {
   size_t members = 3;
   uint64_t seed = 1;
-  server::NodeOptions node = {};  // names and URLs are filled in
+  node::NodeOptions node = {};  // names and URLs are filled in
 };
 
 // A cluster of whole nodes in the caller's thread.
@@ -58,7 +58,7 @@ class Cluster {
   static std::vector<std::string> UrlsOf(size_t number);
 
   // --- calls that run the simulation until they complete ---
-  StatusOr<server::ApplyResult> Propose(
+  StatusOr<node::ApplyResult> Propose(
       Member* member, etcdserverpb::InternalRaftRequest request);
   StatusOr<Revision> Put(Member* member, std::string_view key,
                          std::string_view value);
@@ -71,7 +71,7 @@ class Cluster {
   Status Wait(const std::function<void(std::function<void(Status)>)>& start);
 
  private:
-  server::NodeOptions OptionsOf(size_t number) const;
+  node::NodeOptions OptionsOf(size_t number) const;
 
   const ClusterOptions options_;
   SimWorld world_;

@@ -143,7 +143,7 @@ TEST_F(ClusterTest, ALeaderThatIsCutOffAnswersNoReadAndNoWrite) {
 // fails, names the file and changes nothing, so that an operator can restore a
 // copy.
 TEST_F(ClusterTest, ADamagedRaftSnapshotIsNamedAndNothingIsChanged) {
-  server::NodeOptions node;
+  node::NodeOptions node;
   node.snapshot_count = 100;
   node.snapshot_catch_up_entries = 1;
   node.max_wals = 1;

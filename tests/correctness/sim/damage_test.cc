@@ -56,24 +56,24 @@ class DamageTest : public testing::Test {
     }
   }
 
-  std::vector<server::AlarmRecord> Alarm(
+  std::vector<node::AlarmRecord> Alarm(
       Member* through,
       etcdserverpb::AlarmRequest::AlarmAction action =
           etcdserverpb::AlarmRequest::GET,
       MemberId member = MemberId()) {
     const auto request =
         requests::Alarm(etcdserverpb::CORRUPT, member.value(), action);
-    return std::get<server::AlarmResult>(
+    return std::get<node::AlarmResult>(
                cluster_.Propose(through, request).value())
         .alarms;
   }
 
-  static std::vector<server::AlarmRecord> Corrupt(const Member* member) {
+  static std::vector<node::AlarmRecord> Corrupt(const Member* member) {
     return {{member->id(), etcdserverpb::CORRUPT}};
   }
 
   // Puts "equal" or "differs", depending on the key's value.
-  StatusOr<server::ApplyResult> CompareAndPut(Member* through) {
+  StatusOr<node::ApplyResult> CompareAndPut(Member* through) {
     etcdserverpb::InternalRaftRequest request;
     auto* const compare = request.mutable_txn()->add_compare();
     compare->set_key("key");

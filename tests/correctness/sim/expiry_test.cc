@@ -121,7 +121,7 @@ TEST_F(ExpiryAloneTest, ABacklogHoldsUpOnlyTheReadsThatWouldSeeIt) {
   ASSERT_EQ(Propose(member_, create), Status::Ok());
   EXPECT_EQ(ReadHere(member_, "k9998"), "new");
   EXPECT_GT(keys(), 5000);
-  EXPECT_EQ(AwaitExpiry(member_, server::Expirer::kAllKeys), Status::Ok());
+  EXPECT_EQ(AwaitExpiry(member_, node::Expirer::kAllKeys), Status::Ok());
   EXPECT_EQ(keys(), 2);
 }
 

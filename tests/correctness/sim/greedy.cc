@@ -48,18 +48,18 @@ std::vector<Truth::ReadKey> KeysOf(
 
 // A member's client-facing state, from one start until it stops.
 struct GreedyClients::Served {
-  Served(server::Node* node, Loop* worker)
-      : pool(std::make_shared<server::ReadPool>(std::vector<Loop*>{worker})),
+  Served(node::Node* node, Loop* worker)
+      : pool(std::make_shared<node::ReadPool>(std::vector<Loop*>{worker})),
         service(node, pool, rpc::KvOptions()) {
     for (uint64_t i = 0; i < kGreedyConnections; ++i) {
-      connections.push_back(std::make_shared<server::ConnectionBudget>(budget));
+      connections.push_back(std::make_shared<node::ConnectionBudget>(budget));
     }
   }
 
-  const std::shared_ptr<server::Budget> budget =
-      std::make_shared<server::Budget>(kGreedyBudgetBytes);
-  std::vector<std::shared_ptr<server::ConnectionBudget>> connections;
-  const std::shared_ptr<server::ReadPool> pool;
+  const std::shared_ptr<node::Budget> budget =
+      std::make_shared<node::Budget>(kGreedyBudgetBytes);
+  std::vector<std::shared_ptr<node::ConnectionBudget>> connections;
+  const std::shared_ptr<node::ReadPool> pool;
   rpc::KvService service;
   uint64_t calls = 0;         // in flight, or with an unread response
   uint64_t unread_bytes = 0;  // of responses that must have been charged
@@ -68,12 +68,12 @@ struct GreedyClients::Served {
 
 struct GreedyClients::Call {
   Call(Member* to, std::shared_ptr<Served> at,
-       std::shared_ptr<server::ConnectionBudget> account)
+       std::shared_ptr<node::ConnectionBudget> account)
       : member(to), served(std::move(at)), budget(std::move(account)) {}
 
   Member* const member;
   const std::shared_ptr<Served> served;
-  server::CallBudget budget;
+  node::CallBudget budget;
   google::protobuf::Arena arena;
   etcdserverpb::TxnRequest* const txn =
       etcdserverpb::TxnRequest::default_instance().New(&arena);
@@ -138,7 +138,7 @@ void GreedyClients::BeginOne(Member* member) {
   const bool polite = kind == 0;
   const auto call = std::make_shared<Call>(
       member, served,
-      polite ? std::make_shared<server::ConnectionBudget>(served->budget)
+      polite ? std::make_shared<node::ConnectionBudget>(served->budget)
              : served->connections[random_.Below(kGreedyConnections)]);
   call->polite = polite;
   Fill(call.get(), kind);
@@ -187,7 +187,7 @@ void GreedyClients::Answered(const std::shared_ptr<Call>& call,
                              const StatusOr<std::string>& answer) {
   uint64_t bytes = 0;
   if (answer.ok()) {
-    if (answer->size() > server::CallBudget::kFreeBytes) bytes = answer->size();
+    if (answer->size() > node::CallBudget::kFreeBytes) bytes = answer->size();
     CheckResponse(*call, *answer);
   } else {
     Refused(*call, answer.status());
@@ -209,7 +209,7 @@ void GreedyClients::Answered(const std::shared_ptr<Call>& call,
 
 void GreedyClients::Refused(const Call& call, const Status& status) {
   if (status.code() == Code::kOutOfRange ||
-      (call.polite && status == server::OutOfMemoryError()) ||
+      (call.polite && status == node::OutOfMemoryError()) ||
       (status.code() == Code::kDataLoss && !call.member->IsOfRot(status))) {
     truth_->Violated("a greedy client's call failed: " + status.ToString());
   }

@@ -77,7 +77,7 @@ class HistoryTest : public testing::Test {
  protected:
   ~HistoryTest() override { watchers_.clear(); }
 
-  void Begin(size_t members, server::NodeOptions node = {}) {
+  void Begin(size_t members, node::NodeOptions node = {}) {
     node.batch_interval = milliseconds(10);
     watchers_.clear();
     cluster_ = std::make_unique<Cluster>(
@@ -160,7 +160,7 @@ class HistoryTest : public testing::Test {
     call->request.mutable_put()->set_value(value);
     at->node()->Propose(
         &call->request,
-        [call, revision](const StatusOr<server::ApplyResult>& result) {
+        [call, revision](const StatusOr<node::ApplyResult>& result) {
           if (!result.ok()) return;
           *revision = std::get<PutResult>(*result).revision.value();
         });
@@ -311,7 +311,7 @@ TEST_F(HistoryTest, Issue15220ProgressComesAfterTheEvents) {
 // 15271, 20221: a watch that resumed at a lagging member got duplicate events,
 // or a revision before its start.
 TEST_F(HistoryTest, Issue15271And20221AFutureRevisionBringsNothingOlder) {
-  server::NodeOptions node;
+  node::NodeOptions node;
   node.watch_progress_interval = seconds(1);
   Begin(3, node);
   Member* const behind = Follower();
@@ -478,7 +478,7 @@ TEST_F(HistoryTest, Issue21636AnAlarmHoldsOnAllMembersAlike) {
 
 // 13196, 20793: a removed member was a member again after a restart.
 TEST_F(HistoryTest, ARemovedMemberIsNotRevived) {
-  server::NodeOptions node;
+  node::NodeOptions node;
   node.snapshot_count = 20;
   node.snapshot_catch_up_entries = 5;
   Begin(4, node);
@@ -511,7 +511,7 @@ TEST_F(HistoryTest, ARemovedMemberIsNotRevived) {
 // 21694: new URLs made a learner a voter. 19557, 20793: a promotion was saved
 // in only one of two stores, so that a restart or a snapshot reverted it.
 TEST_F(HistoryTest, Issues21694And19557OnlyAPromotionPromotesAndForGood) {
-  server::NodeOptions node;
+  node::NodeOptions node;
   node.snapshot_count = 20;
   node.snapshot_catch_up_entries = 5;
   Begin(3, node);
@@ -549,13 +549,13 @@ TEST_F(HistoryTest, Issues21694And19557OnlyAPromotionPromotesAndForGood) {
     ASSERT_NE(cluster_->WaitForLeader(), nullptr);
     RunFor(seconds(3));
   };
-  change(&server::Node::UpdateMember,
+  change(&node::Node::UpdateMember,
          std::vector<std::string>{"http://10.0.0.9:2380"});
   RunFor(seconds(1));
   is_learner_everywhere(true);
   restart_all();
   is_learner_everywhere(true);
-  change(&server::Node::PromoteMember);
+  change(&node::Node::PromoteMember);
   RunFor(seconds(1));
   is_learner_everywhere(false);
   restart_all();

@@ -127,8 +127,8 @@ class IdentityTest : public ::testing::Test {
 };
 
 TEST_F(IdentityTest, SurvivesRestartsAndIsEqualOnAllMembers) {
-  const server::History before = hosts_[0]->node()->history();
-  EXPECT_EQ(before.lineage.origin, server::Origin::kFounded);
+  const node::History before = hosts_[0]->node()->history();
+  EXPECT_EQ(before.lineage.origin, node::Origin::kFounded);
   EXPECT_NE(before.checksum, 0U);
   for (Member* const host : hosts_) {
     host->LosePower(1);
@@ -136,14 +136,14 @@ TEST_F(IdentityTest, SurvivesRestartsAndIsEqualOnAllMembers) {
     EXPECT_EQ(host->node()->history(), before);
   }
   StartAndWrite();
-  const server::History after = hosts_[0]->node()->history();
+  const node::History after = hosts_[0]->node()->history();
   EXPECT_EQ(after.lineage, before.lineage);
   EXPECT_EQ(after.EpochAt(before.applied), before.epochs.back().nonce);
   EXPECT_NE(after.EpochAt(after.applied), before.epochs.back().nonce);
 }
 
 TEST_F(IdentityTest, AnUpgradedFollowerLearnsItWithoutAnElection) {
-  const server::History before = hosts_[0]->node()->history();
+  const node::History before = hosts_[0]->node()->history();
   Member* const follower = Follower();
   ForgetIdentity(follower);
   StartAndWrite();
@@ -160,18 +160,18 @@ TEST_F(IdentityTest, AMemberThatMissedAnAdoptionReturns) {
   site_.RunFor(seconds(5));
   StartAndWrite();
   EXPECT_EQ(hosts_[2]->node()->history().lineage.origin,
-            server::Origin::kAdopted);
+            node::Origin::kAdopted);
 }
 
 TEST_F(IdentityTest, AMemberThatMissedManyTermsReturns) {
   hosts_[2]->Kill();
-  for (size_t i = 0; i < server::kMaxEpochs + 2; ++i) {
+  for (size_t i = 0; i < node::kMaxEpochs + 2; ++i) {
     ASSERT_TRUE(
         site_.RunUntil([&] { return site_.Leader() != nullptr; }, seconds(30)));
     ASSERT_TRUE(site_.Leader()->Start().ok());
   }
   StartAndWrite();
-  EXPECT_EQ(hosts_[2]->node()->history().epochs.size(), server::kMaxEpochs);
+  EXPECT_EQ(hosts_[2]->node()->history().epochs.size(), node::kMaxEpochs);
 }
 
 TEST_F(IdentityTest, AnOldDiskWithoutIdentityIsKnownByItsKeys) {
@@ -180,7 +180,7 @@ TEST_F(IdentityTest, AnOldDiskWithoutIdentityIsKnownByItsKeys) {
   for (Member* const host : hosts_) host->Wipe();
   StartAndWrite();
   hosts_[2]->ReplaceDisk(*old);
-  EXPECT_TRUE(server::IsForeignHistory(AwaitStop(hosts_[2])));
+  EXPECT_TRUE(node::IsForeignHistory(AwaitStop(hosts_[2])));
   EXPECT_EQ(site_.Finish().violation, "");
 }
 
@@ -194,7 +194,7 @@ TEST_F(IdentityTest, TheCheckerFindsALossThatNoCommandAllowed) {
 TEST_F(IdentityTest, ACopyStops) {
   Member* const copy = site_.staging()[0];
   copy->ReplaceDisk(*hosts_[0]->CopyDisk());
-  EXPECT_TRUE(server::IsForeignHistory(AwaitStop(copy)));
+  EXPECT_TRUE(node::IsForeignHistory(AwaitStop(copy)));
   EXPECT_TRUE(site_.IsWhole());
 }
 
@@ -258,7 +258,7 @@ TEST_P(ReturningMajorityTest, YieldsUnlessItHasAcceptedAWrite) {
   site_.RunFor(seconds(20));
   for (Member* const host : majority) {
     EXPECT_EQ(host->up(), GetParam());
-    EXPECT_EQ(server::IsSuperseded(host->fatal()), !GetParam());
+    EXPECT_EQ(node::IsSuperseded(host->fatal()), !GetParam());
   }
 }
 
@@ -274,7 +274,7 @@ TEST_F(IdentityTest, AMemberBehindNatWorksAndIsReported) {
   EXPECT_THAT(hosts_[0]->node()->peer_report().unreachable,
               ::testing::ElementsAre(HasSubstr(hosts_[2]->url())));
   Member* const copy = CopyOf(hosts_[2]);
-  EXPECT_TRUE(server::IsForeignHistory(AwaitStop(copy)));
+  EXPECT_TRUE(node::IsForeignHistory(AwaitStop(copy)));
   EXPECT_TRUE(site_.cluster().Put(hosts_[2], "key", "").ok());
 }
 
@@ -311,18 +311,18 @@ TEST_F(IdentityTest, ACallForARemovedMemberDoesNotConcernItsReplacement) {
   Member* const called = Follower();
   const MemberId caller = (*leader)->member_id();
   const MemberId self = (*called)->member_id();
-  server::Greeting greeting =
-      server::DecodeGreeting(
+  node::Greeting greeting =
+      node::DecodeGreeting(
           site_.network().HandshakeAt(leader->url())->Greet(self))
-          .value_or(server::Greeting());
+          .value_or(node::Greeting());
   // As a new member sees a recovered cluster, until it has replayed the log.
   ++greeting.history.lineage.id;
-  greeting.history.lineage.origin = server::Origin::kCloned;
+  greeting.history.lineage.origin = node::Origin::kCloned;
   const auto call_for = [&](MemberId removed) {
     greeting.removed = removed;
     return site_.network()
         .HandshakeAt(called->url())
-        ->Called(caller, server::EncodeGreeting(greeting))
+        ->Called(caller, node::EncodeGreeting(greeting))
         .code();
   };
   EXPECT_EQ(call_for(MemberId(self.value() + 1)), Code::kOk);
@@ -348,7 +348,7 @@ TEST_P(DivergenceTest, RaisesTheAlarmForThatMemberWithinSeconds) {
   ASSERT_TRUE(wrong->node()->store()->Put({.key = "key", .value = "2"}).ok());
   ASSERT_TRUE(cluster.Put(leader, "next", "1").ok());
   cluster.RunFor(seconds(3));
-  const std::vector<server::AlarmRecord> alarms = {
+  const std::vector<node::AlarmRecord> alarms = {
       {wrong->id(), etcdserverpb::CORRUPT}};
   EXPECT_EQ(leader->node()->alarms(), alarms);
 }
@@ -356,64 +356,64 @@ TEST_P(DivergenceTest, RaisesTheAlarmForThatMemberWithinSeconds) {
 INSTANTIATE_TEST_SUITE_P(Both, DivergenceTest, ::testing::Bool());
 
 TEST(HistoryFormatTest, AMarkIsARequestToListAlarms) {
-  const std::string mark = server::EncodeMark(
-      {.lineage = {.id = 5, .origin = server::Origin::kFounded}, .nonce = 9});
+  const std::string mark = node::EncodeMark(
+      {.lineage = {.id = 5, .origin = node::Origin::kFounded}, .nonce = 9});
   EXPECT_EQ(ToHex(mark), "a206005200c2b2040b0805000100000000000109");
   etcdserverpb::InternalRaftRequest request;
   ASSERT_TRUE(request.ParseFromString(mark));
   EXPECT_TRUE(request.has_header() && request.has_alarm());
   EXPECT_EQ(request.alarm().action(), etcdserverpb::AlarmRequest::GET);
-  EXPECT_FALSE(server::IsMark(request.SerializeAsString()));
+  EXPECT_FALSE(node::IsMark(request.SerializeAsString()));
 }
 
 TEST(HistoryFormatTest, MarksAndGreetingsOfRelease1Decode) {
   using std::string_view_literals::operator""sv;
-  const auto mark = server::DecodeMark(
+  const auto mark = node::DecodeMark(
       "\xa2\x06\x00\x52\x00\xc2\xb2\x04\x0a\x07\x05\x00\x01\x00\x00\x00\x00"
       "\x01\x09"sv);
   ASSERT_TRUE(mark.has_value());
   EXPECT_EQ(mark->lineage,
-            (server::Lineage{.id = 5, .origin = server::Origin::kFounded}));
+            (node::Lineage{.id = 5, .origin = node::Origin::kFounded}));
   EXPECT_EQ(mark->nonce, 9U);
-  EXPECT_EQ(server::DecodeGreeting(
+  EXPECT_EQ(node::DecodeGreeting(
                 "\x05\x03\x00\x00\x01\x00\x07\x05\x00\x00\x00\x00\x00\x00"
                 "\x05\x00\x00\x00\x00\x00"sv),
-            (server::Greeting{.process = 3,
+            (node::Greeting{.process = 3,
                               .has_leader = true,
                               .history = {.lineage = {.id = 5}}}));
 }
 
 TEST(HistoryFormatTest, TheAgeOfAForcingDoesNotDependOnTheReceiversClock) {
-  server::Greeting greeting{.wall_millis = 7000};
-  EXPECT_EQ(server::AgeOfForcing(greeting), Duration::zero());
+  node::Greeting greeting{.wall_millis = 7000};
+  EXPECT_EQ(node::AgeOfForcing(greeting), Duration::zero());
   greeting.history.lineage.forced_millis = 2000;
-  EXPECT_EQ(server::AgeOfForcing(greeting), seconds(5));
+  EXPECT_EQ(node::AgeOfForcing(greeting), seconds(5));
 }
 
 TEST(HistoryFormatTest, ADamagedQuorumRecordIsInvalid) {
-  const server::QuorumRecord record{
+  const node::QuorumRecord record{
       .member = MemberId(7), .saved = 900, .wrote = 800, .spans = {{1, 500}}};
-  const std::string bytes = server::EncodeQuorumRecord(record);
-  EXPECT_EQ(server::DecodeQuorumRecord(bytes), record);
+  const std::string bytes = node::EncodeQuorumRecord(record);
+  EXPECT_EQ(node::DecodeQuorumRecord(bytes), record);
   for (size_t i = 0; i < bytes.size(); ++i) {
     std::string damaged = bytes;
     damaged[i] ^= 1;
-    EXPECT_FALSE(server::DecodeQuorumRecord(damaged).has_value()) << i;
+    EXPECT_FALSE(node::DecodeQuorumRecord(damaged).has_value()) << i;
   }
 }
 
 TEST(HistoryFormatTest, ATruncatedGreetingIsInvalid) {
-  const server::Greeting greeting{
+  const node::Greeting greeting{
       .process = 300,
       .has_leader = true,
       .history = {.lineage = {.id = 5},
                   .epochs = {{Term(2), LogIndex(4), 9, 7}},
                   .applied = LogIndex(6)}};
-  std::string bytes = server::EncodeGreeting(greeting);
-  EXPECT_EQ(server::DecodeGreeting(bytes), greeting);
+  std::string bytes = node::EncodeGreeting(greeting);
+  EXPECT_EQ(node::DecodeGreeting(bytes), greeting);
   while (!bytes.empty()) {
     bytes.pop_back();
-    EXPECT_FALSE(server::DecodeGreeting(bytes).has_value());
+    EXPECT_FALSE(node::DecodeGreeting(bytes).has_value());
   }
 }
 

@@ -190,18 +190,18 @@ TEST(KeepSimTest, APurgeNeverTakesMoreOfTheQuota) {
   for (const char* key : {"a", "b", "c"}) CHECK_OK(bed.Write(key, 100, 20'000));
   bed.Rest();
   const engine::Store& store = *bed.leader()->node()->store();
-  const uint64_t before = server::QuotaRoom::Used(store);
+  const uint64_t before = node::QuotaRoom::Used(store);
   uint64_t most = 0;
   bed.leader()->node()->keeper()->Purge({"a"}, [](const auto&) {});
   bed.cluster.RunUntil(
       [&] {
-        most = std::max(most, server::QuotaRoom::Used(store));
+        most = std::max(most, node::QuotaRoom::Used(store));
         return false;
       },
       std::chrono::seconds(20));
   EXPECT_LE(most, before + before / 200);
   // The other keys' history counts until a user compacts it.
-  EXPECT_NEAR(server::QuotaRoom::Used(store), before * 2 / 3.0, before / 10.0);
+  EXPECT_NEAR(node::QuotaRoom::Used(store), before * 2 / 3.0, before / 10.0);
 }
 
 TEST(KeepSimTest, APurgeWorksWhileNoSpaceIsRaised) {

@@ -94,8 +94,8 @@ std::string Nemesis::AttendRejoin(Member* member) {
   if (const Status fatal = member->fatal(); !fatal.ok()) {
     if (fatal.code() == Code::kResourceExhausted)
       return restart("has no space");
-    if (member->running() && server::rejoin::MayHeal(fatal)) return "";
-    if (server::IsMemberRemoved(fatal) && WasRemoved(member->id())) return "";
+    if (member->running() && node::rejoin::MayHeal(fatal)) return "";
+    if (node::IsMemberRemoved(fatal) && WasRemoved(member->id())) return "";
     return name + " stops: " + fatal.message();
   }
   if (member->up()) {

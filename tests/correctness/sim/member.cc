@@ -65,7 +65,7 @@ std::vector<std::string> FilesThatCount(Env* env) {
 }  // namespace
 
 Member::Member(SimWorld* world, Network* network, MemberId id,
-               server::NodeOptions options, uint64_t seed)
+               node::NodeOptions options, uint64_t seed)
     : world_(world),
       network_(network),
       id_(id),
@@ -194,7 +194,7 @@ bool Member::RotOpenIndex(Random* random) {
 
 bool Member::ReportsDamage() const {
   return std::ranges::count(node_->alarms(),
-                            server::AlarmRecord{id_, etcdserverpb::CORRUPT}) >
+                            node::AlarmRecord{id_, etcdserverpb::CORRUPT}) >
          0;
 }
 
@@ -291,12 +291,12 @@ void Member::StartLoops() {
   SetDiskDelay(log_delay_, backend_delay_);
 }
 
-Status Member::OpenNode(const server::NodeOptions& options) {
+Status Member::OpenNode(const node::NodeOptions& options) {
   transport_ = urls_ != nullptr ? urls_->NewTransport(url())
                                 : network_->NewTransport(id_);
   leader_client_ = urls_ != nullptr ? urls_->NewLeaderClient(url())
                                     : network_->NewLeaderClient(id_);
-  const server::NodeDeps world{
+  const node::NodeDeps world{
       .env = env_.get(),
       .loop = loop_.get(),
       .flusher = flusher_.get(),
@@ -307,7 +307,7 @@ Status Member::OpenNode(const server::NodeOptions& options) {
       .random_seed = seed_ + lives_,
       .logger = Logger::Null(),
       .on_fatal = [this](const Status& status) { Fail(status); }};
-  auto opened = server::Node::Open(options, world);
+  auto opened = node::Node::Open(options, world);
   if (!opened.ok()) {
     fatal_ = opened.status();
     Kill();
@@ -322,7 +322,7 @@ Status Member::OpenNode(const server::NodeOptions& options) {
 void Member::Fail(const Status& failure) {
   if (!fatal_.ok()) return;
   fatal_ = failure;
-  if (!options_.auto_rejoin || !server::rejoin::MayHeal(failure)) return;
+  if (!options_.auto_rejoin || !node::rejoin::MayHeal(failure)) return;
   Soon([this, failure] {
     if (on_close_) on_close_(this);
     StartRejoin({.failure = failure, .was_running = true});
@@ -337,11 +337,11 @@ void Member::Soon(std::function<void()> function) {
 }
 
 // As server/rejoin.cc does it.
-void Member::StartRejoin(server::rejoin::Start start) {
+void Member::StartRejoin(node::rejoin::Start start) {
   StartLoops();
   rejoin_network_ = network_->NewRejoinNetwork(id_);
-  rejoin_ = std::make_unique<server::rejoin::Rejoin>(
-      options_, server::rejoin::Deps{.env = env_.get(),
+  rejoin_ = std::make_unique<node::rejoin::Rejoin>(
+      options_, node::rejoin::Deps{.env = env_.get(),
                                      .loop = background_.get(),
                                      .network = rejoin_network_.get(),
                                      .logger = rejoin_logger_,
@@ -350,12 +350,12 @@ void Member::StartRejoin(server::rejoin::Start start) {
   network_->SetRejoin(options_.initial_advertise_peer_urls[0], id_,
                       rejoin_.get());
   start.may_found = may_found_;
-  rejoin_->Prepare(start, [this](const StatusOr<server::NodeOptions>& options) {
+  rejoin_->Prepare(start, [this](const StatusOr<node::NodeOptions>& options) {
     Soon([this, options] { Prepared(options); });
   });
 }
 
-void Member::Prepared(const StatusOr<server::NodeOptions>& options) {
+void Member::Prepared(const StatusOr<node::NodeOptions>& options) {
   if (!options.ok()) {
     fatal_ = options.status();
     return Kill();
@@ -367,7 +367,7 @@ void Member::Prepared(const StatusOr<server::NodeOptions>& options) {
     flipped_.reset();  // in a file that is set aside
   }
   if (const Status opened = OpenNode(*options); !opened.ok()) {
-    if (server::rejoin::MayHeal(opened)) StartRejoin({.failure = opened});
+    if (node::rejoin::MayHeal(opened)) StartRejoin({.failure = opened});
     return;
   }
   has_run_ = true;

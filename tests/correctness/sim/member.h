@@ -25,7 +25,7 @@ class Member {
  public:
   // `options` sets everything except the data directory.
   Member(SimWorld* world, Network* network, MemberId id,
-         server::NodeOptions options, uint64_t seed);
+         node::NodeOptions options, uint64_t seed);
   ~Member();
   Member(const Member&) = delete;
   Member& operator=(const Member&) = delete;
@@ -88,7 +88,7 @@ class Member {
 
   // Whether the process runs, with or without a node.
   bool running() const { return loop_ != nullptr; }
-  const server::rejoin::Progress& progress() const { return progress_; }
+  const node::rejoin::Progress& progress() const { return progress_; }
   // Whether it has lost data or found damage, and has not caught up since.
   bool impaired() const {
     return progress_.rejoining() || (up() && ReportsDamage());
@@ -100,7 +100,7 @@ class Member {
   void set_may_found(bool may_found) { may_found_ = may_found; }
   // From the next start on: the flags for a restore or a recovery, and where
   // the decisions about them are logged.
-  void SetStartFlags(server::rejoin::Start flags, Logger* logger) {
+  void SetStartFlags(node::rejoin::Start flags, Logger* logger) {
     start_flags_ = std::move(flags);
     rejoin_logger_ = logger;
   }
@@ -110,11 +110,11 @@ class Member {
   }
 
   bool up() const { return node_ != nullptr; }
-  server::Node* node() { return node_.get(); }
-  server::Node* operator->() { return node_.get(); }
+  node::Node* node() { return node_.get(); }
+  node::Node* operator->() { return node_.get(); }
   MemberId id() const { return id_; }
   FakeEnv* env() { return env_.get(); }
-  server::NodeOptions& options() { return options_; }
+  node::NodeOptions& options() { return options_; }
   uint64_t lives() const { return lives_; }
   // Why it stopped itself; OK if it did not.
   const Status& fatal() const { return fatal_; }
@@ -146,9 +146,9 @@ class Member {
   void Flip(const std::string& path, uint64_t offset, Random* random);
   Status StartOnce();
   void StartLoops();
-  Status OpenNode(const server::NodeOptions& options);
-  void StartRejoin(server::rejoin::Start start);
-  void Prepared(const StatusOr<server::NodeOptions>& options);
+  Status OpenNode(const node::NodeOptions& options);
+  void StartRejoin(node::rejoin::Start start);
+  void Prepared(const StatusOr<node::NodeOptions>& options);
   void Fail(const Status& failure);
   // Runs `function` outside the member's loops, unless it is killed before.
   void Soon(std::function<void()> function);
@@ -159,7 +159,7 @@ class Member {
   Network* const network_;
   UrlNetwork* urls_ = nullptr;
   MemberId id_;
-  server::NodeOptions options_;
+  node::NodeOptions options_;
   const uint64_t seed_;
   std::unique_ptr<FakeEnv> env_;
   MemberClock clock_;
@@ -173,20 +173,20 @@ class Member {
   bool rot_hidden_ = false;  // in WithoutRot
   uint64_t rots_found_ = 0;
   bool may_found_ = true;
-  server::rejoin::Start start_flags_;
+  node::rejoin::Start start_flags_;
   Logger* rejoin_logger_ = Logger::Null();
   bool has_run_ = false;  // under id_
   bool reused_id_ = false;
   std::set<MemberId> lost_ids_;
-  server::rejoin::Progress progress_;
+  node::rejoin::Progress progress_;
   std::function<void(Member*)> on_close_;
   std::unique_ptr<SimLoop> supervisor_;
   std::unique_ptr<MemberLoop> loop_, log_, flusher_, background_;
   std::unique_ptr<raft::Transport> transport_;
-  std::unique_ptr<server::LeaderClient> leader_client_;
-  std::unique_ptr<server::Node> node_;
-  std::unique_ptr<server::rejoin::Network> rejoin_network_;
-  std::unique_ptr<server::rejoin::Rejoin> rejoin_;
+  std::unique_ptr<node::LeaderClient> leader_client_;
+  std::unique_ptr<node::Node> node_;
+  std::unique_ptr<node::rejoin::Network> rejoin_network_;
+  std::unique_ptr<node::rejoin::Rejoin> rejoin_;
 };
 
 }  // namespace strata::sim

@@ -184,7 +184,7 @@ Duration FirstCampaign(uint64_t seed, bool advance) {
 // passes. The timeout is randomized, and a member that has not yet applied the
 // membership changes in its log skips one election.
 TEST(ElectionTickAdvance, IsMadeOnlyIfAskedFor) {
-  const server::NodeOptions defaults;
+  const node::NodeOptions defaults;
   constexpr uint64_t kSeeds = 10;
   uint64_t early = 0;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
@@ -376,7 +376,7 @@ TEST_F(SnapshotTest, AMemberThatIsFarBehindGetsTheDatabase) {
     }
   }
   EXPECT_EQ(seen.size(), 2U);
-  const server::NodeStats stats = behind->node()->stats();
+  const node::NodeStats stats = behind->node()->stats();
   EXPECT_GT(stats.received_save.counts.front(), 0U);
   EXPECT_FALSE(stats.installing);
   // It keeps working.
@@ -520,10 +520,10 @@ TEST_F(LeaseTest, WithoutALeaderARenewalIsGivenUpInTheEnd) {
 // The follower's own applied state does not matter.
 TEST_F(LeaseTest, AFollowerDescribesALeaseAsItsLeaderKnowsIt) {
   Grant(7, 60);
-  std::optional<StatusOr<server::LeaseDescription>> answer;
+  std::optional<StatusOr<node::LeaseDescription>> answer;
   Follower()->node()->DescribeLease(
       LeaseId(7), /*with_keys=*/true,
-      [&](StatusOr<server::LeaseDescription> lease) {
+      [&](StatusOr<node::LeaseDescription> lease) {
         answer = std::move(lease);
       });
   cluster_.RunFor(seconds(1));

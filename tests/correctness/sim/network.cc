@@ -62,43 +62,43 @@ class SimTransport final : public raft::Transport {
   std::map<MemberId, std::vector<std::string>> peers_;
 };
 
-class SimLeaderClient final : public server::LeaderClient {
+class SimLeaderClient final : public node::LeaderClient {
  public:
   SimLeaderClient(Network* network, MemberId self)
       : network_(network), self_(self) {}
 
   void RenewLease(MemberId leader, LeaseId id, Duration,
                   std::function<void(StatusOr<int64_t>)> reply) override {
-    network_->Ask(self_, leader, [id, reply = Home(reply)](server::Node* node) {
+    network_->Ask(self_, leader, [id, reply = Home(reply)](node::Node* node) {
       if (node == nullptr) return reply(errors::TimedOut());
       node->RenewLease(id, reply);
     });
   }
   void DescribeLease(
       MemberId leader, LeaseId id, bool with_keys, Duration,
-      std::function<void(StatusOr<server::LeaseDescription>)> reply) override {
-    const auto ask = [id, with_keys, reply = Home(reply)](server::Node* node) {
+      std::function<void(StatusOr<node::LeaseDescription>)> reply) override {
+    const auto ask = [id, with_keys, reply = Home(reply)](node::Node* node) {
       if (node == nullptr) return reply(errors::TimedOut());
       node->DescribeLease(id, with_keys, reply);
     };
     network_->Ask(self_, leader, ask);
   }
   void PromoteMember(
-      MemberId leader, const server::Promotion& promotion,
+      MemberId leader, const node::Promotion& promotion,
       std::function<void(StatusOr<snapshot::Membership>)> reply) override {
     network_->Ask(self_, leader,
-                  [promotion, reply = Home(reply)](server::Node* node) {
+                  [promotion, reply = Home(reply)](node::Node* node) {
                     if (node == nullptr) return reply(errors::TimedOut());
                     node->Promote(promotion, reply);
                   });
   }
   void Release(
       MemberId member,
-      std::function<void(StatusOr<server::MemberRelease>)> reply) override {
+      std::function<void(StatusOr<node::MemberRelease>)> reply) override {
     network_->AskAny(
-        self_, member, [network = network_, member, reply](server::Node* node) {
+        self_, member, [network = network_, member, reply](node::Node* node) {
           if (node == nullptr) return reply(errors::TimedOut());
-          reply(server::MemberRelease{
+          reply(node::MemberRelease{
               .version = node->level().ServerVersion(),
               .knows_new_voters = !network->etcds_.contains(member),
               .keeps_deadlines = !network->etcds_.contains(member),
@@ -112,7 +112,7 @@ class SimLeaderClient final : public server::LeaderClient {
       MemberId member,
       const std::function<void(const StatusOr<int64_t>&)>& reply) override {
     if (network_->hides_clocks_) return reply(0);
-    network_->AskAny(self_, member, [reply](server::Node* node) {
+    network_->AskAny(self_, member, [reply](node::Node* node) {
       if (node == nullptr) return reply(errors::TimedOut());
       reply(node->store()->Pin()->keyspace()->clock->WallNow());
     });
@@ -123,12 +123,12 @@ class SimLeaderClient final : public server::LeaderClient {
   }
   void HashKv(
       MemberId member, Revision revision,
-      std::function<void(StatusOr<server::MemberHash>)> reply) override {
-    network_->AskAny(self_, member, [revision, reply](server::Node* node) {
+      std::function<void(StatusOr<node::MemberHash>)> reply) override {
+    network_->AskAny(self_, member, [revision, reply](node::Node* node) {
       if (node == nullptr) return reply(errors::TimedOut());
       const auto hash = node->store()->HashKv(revision);
       if (!hash.ok()) return reply(hash.status());
-      reply(server::MemberHash{.hash = hash->hash,
+      reply(node::MemberHash{.hash = hash->hash,
                                .current = hash->current,
                                .compact_revision = hash->compact_revision});
     });
@@ -156,7 +156,7 @@ std::unique_ptr<raft::Transport> Network::NewTransport(MemberId self) {
   return std::make_unique<SimTransport>(this, self);
 }
 
-std::unique_ptr<server::LeaderClient> Network::NewLeaderClient(MemberId self) {
+std::unique_ptr<node::LeaderClient> Network::NewLeaderClient(MemberId self) {
   return std::make_unique<SimLeaderClient>(this, self);
 }
 
@@ -317,15 +317,15 @@ void Network::DeliverSnapshot(MemberId from, const raft::Message& message,
 }
 
 void Network::Ask(MemberId from, MemberId leader,
-                  std::function<void(server::Node*)> call) {
-  AskAny(from, leader, [leader, call = std::move(call)](server::Node* node) {
+                  std::function<void(node::Node*)> call) {
+  AskAny(from, leader, [leader, call = std::move(call)](node::Node* node) {
     call(node != nullptr && node->replication().leader == leader ? node
                                                                  : nullptr);
   });
 }
 
 void Network::AskAny(MemberId from, MemberId member,
-                     std::function<void(server::Node*)> call) {
+                     std::function<void(node::Node*)> call) {
   const bool lost = IsCut(from, member) || IsCut(member, from) || Lost();
   loop_->After(
       lost ? kSnapshotPatience : DrawDelay(),

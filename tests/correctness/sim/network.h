@@ -45,14 +45,14 @@ class Network {
   std::unique_ptr<raft::Transport> NewTransport(MemberId self);
   // A member's client of its leader. `node` is that member's node, null if it
   // is down.
-  std::unique_ptr<server::LeaderClient> NewLeaderClient(MemberId self);
-  void SetNode(MemberId member, server::Node* node) { nodes_[member] = node; }
+  std::unique_ptr<node::LeaderClient> NewLeaderClient(MemberId self);
+  void SetNode(MemberId member, node::Node* node) { nodes_[member] = node; }
   // A member's calls for --auto-rejoin. They are lost, delayed and repeated as
   // messages are.
-  std::unique_ptr<server::rejoin::Network> NewRejoinNetwork(MemberId self);
+  std::unique_ptr<node::rejoin::Network> NewRejoinNetwork(MemberId self);
   // `rejoin` serves those calls at `url`; null: it does not.
   void SetRejoin(const std::string& url, MemberId member,
-                 server::rejoin::Rejoin* rejoin);
+                 node::rejoin::Rejoin* rejoin);
   // `member` runs on the host that had `earlier`, so the same cuts apply to it.
   void SetSuccessor(MemberId earlier, MemberId member) {
     hosts_[member] = HostOf(earlier);
@@ -110,7 +110,7 @@ class Network {
 
   struct RejoinPort {
     MemberId host;
-    server::rejoin::Rejoin* rejoin = nullptr;
+    node::rejoin::Rejoin* rejoin = nullptr;
   };
 
   // A host is named by the first id that it had.
@@ -132,10 +132,10 @@ class Network {
                        const std::function<void(bool)>& done);
   // Runs `call` at `leader`, if it is up and leads, after a delay.
   void Ask(MemberId from, MemberId leader,
-           std::function<void(server::Node*)> call);
+           std::function<void(node::Node*)> call);
   // The same for any member that is up.
   void AskAny(MemberId from, MemberId member,
-              std::function<void(server::Node*)> call);
+              std::function<void(node::Node*)> call);
 
   SimWorld* const world_;
   Random random_;
@@ -144,7 +144,7 @@ class Network {
   std::map<MemberId, raft::Receiver*> receivers_;
   std::map<MemberId, SimTransport*> transports_;  // the same members
   std::map<MemberId, uint64_t> lives_;
-  std::map<MemberId, server::Node*> nodes_;
+  std::map<MemberId, node::Node*> nodes_;
   std::set<MemberId> etcds_;
   bool hides_clocks_ = false;
   std::map<MemberId, MemberId> hosts_;

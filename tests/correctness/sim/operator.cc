@@ -186,7 +186,7 @@ class Operator {
                    ->Open("backup", OpenMode::kCreateNew)
                    .value()
                    ->WriteAt(0, backup.snapshot));
-      CHECK_OK(server::RestoreSnapshot(
+      CHECK_OK(node::RestoreSnapshot(
           host->env(),
           {.snapshot = "backup",
            .name = host->options().name,
@@ -351,7 +351,7 @@ class Operator {
       StartAll({host});
   }
 
-  Status AddAgain(server::Node* leader, Member* host) {
+  Status AddAgain(node::Node* leader, Member* host) {
     for (const auto& known : leader->membership().members) {
       if (known.second.peer_urls.front() != host->url()) continue;
       RETURN_IF_ERROR(site_.cluster().Wait([&](const auto& done) {
@@ -363,7 +363,7 @@ class Operator {
       leader->AddMember({host->url()}, /*is_learner=*/false,
                         [done](const auto& added) { done(added.status()); });
     }));
-    server::ExistingCluster join{.id = leader->cluster_id()};
+    node::ExistingCluster join{.id = leader->cluster_id()};
     for (const auto& [id, record] : leader->membership().members) {
       join.members.push_back(record);
       if (record.peer_urls.front() == host->url()) join.self = id;

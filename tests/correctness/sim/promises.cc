@@ -65,7 +65,7 @@ void Promises::Committed(Promised* promised, Term term) {
 }
 
 std::string Promises::Check(MemberId member,
-                            const server::ReplicatorStatus& status) const {
+                            const node::ReplicatorStatus& status) const {
   const auto at = promised_.find(member);
   // Raft has not started yet since the last restart.
   if (at == promised_.end() || status.term == Term()) return "";

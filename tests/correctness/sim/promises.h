@@ -21,7 +21,7 @@ class Promises {
   std::string Heard(const raft::Message& message);
   // Checks the member's current status.
   std::string Check(MemberId member,
-                    const server::ReplicatorStatus& status) const;
+                    const node::ReplicatorStatus& status) const;
 
   // The number of terms that had a leader.
   size_t reigns() const { return leaders_.size(); }

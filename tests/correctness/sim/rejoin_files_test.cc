@@ -14,8 +14,8 @@ using Names = std::vector<std::string>;
 
 constexpr char kRecordPath[] = "data/member/rejoin";
 
-server::NodeOptions WithWalDir() {
-  server::NodeOptions options;
+node::NodeOptions WithWalDir() {
+  node::NodeOptions options;
   options.wal_dir = "logs/wal";
   return options;
 }
@@ -23,7 +23,7 @@ server::NodeOptions WithWalDir() {
 TEST_F(RejoinTest, APowerLossAtAnyStepOfARejoinResumes) {
   for (uint64_t step = 1;; ++step) {
     SCOPED_TRACE(step);
-    Found(3, step % 2 == 0 ? WithWalDir() : server::NodeOptions());
+    Found(3, step % 2 == 0 ? WithWalDir() : node::NodeOptions());
     Member& member = Follower();
     Ruin(member);
     member.LosePowerAt(step);
@@ -94,7 +94,7 @@ TEST_F(RejoinTest, TheLossOfAnyPartOfTheDirectoryCostsTheId) {
 TEST_F(RejoinTest, ErrorsThatAreNoDamageChangeNothing) {
   Found(3, WithWalDir());
   Member& member = Follower();
-  const server::NodeOptions options = member.options();
+  const node::NodeOptions options = member.options();
   const auto expect_exit = [&](const std::string& message) {
     ASSERT_TRUE(member.Start().ok());
     Pass(5);
@@ -171,13 +171,13 @@ TEST(RejoinProtocolTest, MalformedMessagesAreRejected) {
                                  R"({"peerURLs":[1],"members":["?"]})",
                                  R"({"binding":1,"level":"9"})"}) {
     SCOPED_TRACE(text);
-    EXPECT_FALSE(server::rejoin::DecodeApplication(text).ok());
-    EXPECT_FALSE(server::rejoin::DecodePeerState(text).ok());
-    EXPECT_EQ(server::rejoin::DecodeAdmission(text).status().code(),
+    EXPECT_FALSE(node::rejoin::DecodeApplication(text).ok());
+    EXPECT_FALSE(node::rejoin::DecodePeerState(text).ok());
+    EXPECT_EQ(node::rejoin::DecodeAdmission(text).status().code(),
               Code::kInvalidArgument);
   }
-  EXPECT_FALSE(server::rejoin::DecodeAdmission("{}").ok());
-  EXPECT_FALSE(server::rejoin::DecodePeerState(R"({"condition":4})").ok());
+  EXPECT_FALSE(node::rejoin::DecodeAdmission("{}").ok());
+  EXPECT_FALSE(node::rejoin::DecodePeerState(R"({"condition":4})").ok());
 }
 
 }  // namespace

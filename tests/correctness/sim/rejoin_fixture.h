@@ -18,20 +18,20 @@ namespace strata::sim {
 // A cluster whose members have auto_rejoin.
 class RejoinTest : public ::testing::Test {
  protected:
-  using Step = server::rejoin::Step;
+  using Step = node::rejoin::Step;
   static constexpr char kDatabase[] = "data/member/snap/db";
   static constexpr char kValue[] =
       "a value that every member must keep, which is so long that the key "
       "index has no copy of it, and each read of it has to use the database "
       "file";
 
-  void Create(size_t members, server::NodeOptions node = {}) {
+  void Create(size_t members, node::NodeOptions node = {}) {
     node.auto_rejoin = true;
     cluster_ = std::make_unique<Cluster>(
         ClusterOptions{.members = members, .node = std::move(node)});
   }
   // Starts a cluster, and writes "key".
-  void Found(size_t members, server::NodeOptions node = {}) {
+  void Found(size_t members, node::NodeOptions node = {}) {
     Create(members, std::move(node));
     CHECK_OK(cluster_->StartAll());
     CHECK(Heals());

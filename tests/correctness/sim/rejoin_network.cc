@@ -11,17 +11,17 @@
 
 namespace strata::sim {
 
-class SimRejoinNetwork final : public server::rejoin::Network {
+class SimRejoinNetwork final : public node::rejoin::Network {
  public:
-  using Rejoin = server::rejoin::Rejoin;
-  using Urls = server::rejoin::Urls;
+  using Rejoin = node::rejoin::Rejoin;
+  using Urls = node::rejoin::Urls;
 
   SimRejoinNetwork(sim::Network* network, MemberId self)
       : network_(network), self_(self) {}
 
   void Describe(
       const Urls& member,
-      std::function<void(StatusOr<server::rejoin::PeerState>)> done) override {
+      std::function<void(StatusOr<node::rejoin::PeerState>)> done) override {
     Call(
         member.front(), std::chrono::seconds(2),
         [](Rejoin* rejoin, const Reply& reply) {
@@ -30,24 +30,24 @@ class SimRejoinNetwork final : public server::rejoin::Network {
         },
         [done](const StatusOr<std::string>& text) {
           if (!text.ok()) return done(text.status());
-          done(server::rejoin::DecodePeerState(*text));
+          done(node::rejoin::DecodePeerState(*text));
         });
   }
 
   void Apply(
-      const Urls& leader, const server::rejoin::Application& application,
-      std::function<void(StatusOr<server::rejoin::Admission>)> done) override {
+      const Urls& leader, const node::rejoin::Application& application,
+      std::function<void(StatusOr<node::rejoin::Admission>)> done) override {
     Call(
         leader.front(), std::chrono::seconds(8),
         [text = Encode(application)](Rejoin* rejoin, const Reply& reply) {
-          rejoin->Apply(server::rejoin::DecodeApplication(text).value(),
+          rejoin->Apply(node::rejoin::DecodeApplication(text).value(),
                         /*certified=*/true, [reply](const auto& admission) {
-                          reply(server::rejoin::Encode(admission));
+                          reply(node::rejoin::Encode(admission));
                         });
         },
         [done](const StatusOr<std::string>& text) {
           if (!text.ok()) return done(text.status());
-          done(server::rejoin::DecodeAdmission(*text));
+          done(node::rejoin::DecodeAdmission(*text));
         });
   }
 
@@ -88,19 +88,19 @@ class SimRejoinNetwork final : public server::rejoin::Network {
   const MemberId self_;
 };
 
-std::unique_ptr<server::rejoin::Network> Network::NewRejoinNetwork(
+std::unique_ptr<node::rejoin::Network> Network::NewRejoinNetwork(
     MemberId self) {
   return std::make_unique<SimRejoinNetwork>(this, self);
 }
 
 void Network::SetRejoin(const std::string& url, MemberId member,
-                        server::rejoin::Rejoin* rejoin) {
+                        node::rejoin::Rejoin* rejoin) {
   rejoin_ports_[url] = {.host = HostOf(member), .rejoin = rejoin};
 }
 
 void Network::ReportCaller(MemberId from, MemberId to) {
-  server::rejoin::Urls caller;
-  server::rejoin::Rejoin* called = nullptr;
+  node::rejoin::Urls caller;
+  node::rejoin::Rejoin* called = nullptr;
   for (const auto& [url, port] : rejoin_ports_) {
     if (port.host == HostOf(from)) caller = {url};
     if (port.host == HostOf(to)) called = port.rejoin;

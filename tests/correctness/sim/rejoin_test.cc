@@ -16,7 +16,7 @@
 namespace strata::sim {
 namespace {
 
-using server::rejoin::Application;
+using node::rejoin::Application;
 
 void DamageWhileRunning(Member& member, const std::string& value) {
   FlipValue(&member, value);
@@ -65,7 +65,7 @@ TEST_F(RejoinTest, AFirstStartWaitsForEveryListedPeer) {
   ASSERT_TRUE(IsWhole());
   for (size_t i = 0; i < 3; ++i) {
     EXPECT_EQ(At(i)->member_id(),
-              server::MakeMemberId(Cluster::UrlsOf(i), "etcd-cluster"));
+              node::MakeMemberId(Cluster::UrlsOf(i), "etcd-cluster"));
   }
 }
 
@@ -411,7 +411,7 @@ TEST_F(RejoinTest, ARemovedMemberDoesNotAddItselfFromItsOldDirectory) {
     if (damaged) Ruin(member);
     ASSERT_TRUE(member.Start().ok());
     Pass(10);
-    EXPECT_TRUE(server::IsMemberRemoved(member.fatal()) && !member.running());
+    EXPECT_TRUE(node::IsMemberRemoved(member.fatal()) && !member.running());
     EXPECT_EQ(cluster_->Leader()->node()->membership().members.size(), 2U);
   }
   EXPECT_TRUE(Has(member, kDatabase, Garbage()));

@@ -12,21 +12,21 @@
 namespace strata::sim {
 namespace {
 
-using server::rejoin::Founding;
-using server::rejoin::Restore;
+using node::rejoin::Founding;
+using node::rejoin::Restore;
 
 class RestoreMistakeTest : public RejoinTest {
  protected:
   void TearDown() override { cluster_.reset(); }  // before the loggers
 
-  void StartWith(size_t at, const server::rejoin::Start& flags) {
+  void StartWith(size_t at, const node::rejoin::Start& flags) {
     At(at).Kill();
     At(at).SetStartFlags(flags, &logs_[at]);
     CHECK_OK(At(at).Start());
   }
 
   // A member that has a backup takes forever to restore it.
-  static server::rejoin::Start SetTo(Restore restore, bool has_backup) {
+  static node::rejoin::Start SetTo(Restore restore, bool has_backup) {
     const Founding found = {has_backup ? Founding::Action::kWait
                                        : Founding::Action::kFound};
     return {.check_founding = [found](const auto& done) { done(found); },
@@ -54,9 +54,9 @@ class RestoreMistakeTest : public RejoinTest {
   static void RestoreOn(Member& member, const std::string& backup) {
     member.Wipe();
     CHECK_OK(WriteFileAtomically(member.env(), "backup", backup));
-    const server::NodeOptions& node = member.options();
+    const node::NodeOptions& node = member.options();
     CHECK_OK(
-        server::RestoreSnapshot(member.env(),
+        node::RestoreSnapshot(member.env(),
                                 {.snapshot = "backup",
                                  .name = node.name,
                                  .data_dir = node.data_dir,
@@ -77,7 +77,7 @@ TEST_F(RestoreMistakeTest, NoMemberFoundsWhileAnotherHasABackup) {
       for (size_t i = 0; i < 3; ++i) {
         StartWith(i, (restoring >> i & 1) != 0
                          ? SetTo(restore, /*has_backup=*/true)
-                         : server::rejoin::Start());
+                         : node::rejoin::Start());
       }
       Pass(10);
       for (size_t i = 0; i < 3; ++i) EXPECT_FALSE(At(i).up()) << restoring;
@@ -95,7 +95,7 @@ TEST_F(RestoreMistakeTest, AnEmptyArchiveHoldsUpNoFounding) {
     for (size_t i = 0; i < 3; ++i) {
       StartWith(i, i < restoring
                        ? SetTo(Restore::kOwnArchive, /*has_backup=*/false)
-                       : server::rejoin::Start());
+                       : node::rejoin::Start());
       Pass(1);
     }
     EXPECT_TRUE(Heals());
@@ -158,9 +158,9 @@ TEST_F(RestoreMistakeTest, MembersOfOneRestoreAreComparedByTheirLogs) {
 }
 
 TEST(PeerStateTest, OnlyAnOldReleaseOmitsItsLog) {
-  using server::rejoin::DecodePeerState;
+  using node::rejoin::DecodePeerState;
   EXPECT_TRUE(DecodePeerState(R"({"condition":2})")->omits_log);
-  EXPECT_FALSE(DecodePeerState(Encode(server::rejoin::PeerState()))->omits_log);
+  EXPECT_FALSE(DecodePeerState(Encode(node::rejoin::PeerState()))->omits_log);
 }
 
 }  // namespace

@@ -63,7 +63,7 @@ class Simulation {
  private:
   ClusterOptions MakeClusterOptions() {
     ClusterOptions options{.members = options_.members, .seed = options_.seed};
-    server::NodeOptions& node = options.node;
+    node::NodeOptions& node = options.node;
     node.wal_segment_bytes = 64 << 10;
     node.snapshot_count = random_.Between(100, 1000);
     node.snapshot_catch_up_entries = random_.Between(1, 50);
@@ -417,9 +417,9 @@ class Simulation {
     if (!outcome.violation.empty()) outcome.story = Story();
     for (size_t i = 0; i < cluster_.size(); ++i) {
       outcome.rots_found += cluster_.member(i).rots_found();
-      const server::rejoin::Progress& progress = cluster_.member(i).progress();
-      outcome.rejoins += progress.Count(server::rejoin::Step::kCompleted);
-      outcome.sets_aside += progress.Count(server::rejoin::Step::kSetAside);
+      const node::rejoin::Progress& progress = cluster_.member(i).progress();
+      outcome.rejoins += progress.Count(node::rejoin::Step::kCompleted);
+      outcome.sets_aside += progress.Count(node::rejoin::Step::kSetAside);
       workload_.GoesDown(&cluster_.member(i));
       cluster_.member(i).Kill();
     }
@@ -442,7 +442,7 @@ class Simulation {
         story << " down: " << member.fatal().ToString() << "\n";
         continue;
       }
-      const server::ReplicatorStatus status = member->replication();
+      const node::ReplicatorStatus status = member->replication();
       story << " term " << status.term << " leader "
             << HexId(status.leader.value()) << " last " << status.last_index
             << " committed " << status.committed << " applied "

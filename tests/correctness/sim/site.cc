@@ -57,8 +57,8 @@ void Site::Configure(const Hosts& hosts) {
 Member* Site::Leader() const {
   for (Member* const host : production_) {
     if (!host->up() || host == lent_) continue;
-    const server::Node* const node = host->node();
-    const server::History history = node->history();
+    const node::Node* const node = host->node();
+    const node::History history = node->history();
     if (node->replication().leader == node->member_id() &&
         history.term == node->replication().term)
       return host;
@@ -66,7 +66,7 @@ Member* Site::Leader() const {
   return nullptr;
 }
 
-void Site::Heard(server::Node* from, server::Node* to,
+void Site::Heard(node::Node* from, node::Node* to,
                  const raft::Message& message) {
   ++outcome_.messages;
   if (message.type == raft::MessageType::kSnapshot) ++outcome_.snapshots;
@@ -127,7 +127,7 @@ void Site::RunFor(Duration duration) {
 bool Site::IsWhole() const {
   Member* const host = Leader();
   if (host == nullptr) return false;
-  const server::Node* const leader = host->node();
+  const node::Node* const leader = host->node();
   return leader->Applied().conf_state.voters.size() == production_.size() &&
          std::ranges::all_of(production_, [&](Member* other) {
            return other->up() &&
@@ -144,8 +144,8 @@ bool Site::IsSettled() const {
   for (Member* const host : production_) {
     if (host == lent_) continue;
     if (!host->up()) return false;
-    const server::Node* const node = host->node();
-    const server::ReplicatorStatus status = node->replication();
+    const node::Node* const node = host->node();
+    const node::ReplicatorStatus status = node->replication();
     if (status.leader == MemberId() || node->history().term != status.term ||
         node->Applied().index != status.last_index)
       return false;
@@ -200,7 +200,7 @@ void Site::Violated(const std::string& what) {
          (host.up()
               ? " is " + HexId(host->member_id().value()) + ", follows " +
                     HexId(host->replication().leader.value()) + ", and has " +
-                    server::DescribeHistory(host->history())
+                    node::DescribeHistory(host->history())
               : " waits: " + (events.empty() ? "" : events.back().detail)));
   }
   outcome_.violation = what;

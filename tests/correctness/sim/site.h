@@ -63,7 +63,7 @@ class Site {
  private:
   void Step();
   void Write(Member* host);
-  void Heard(server::Node* from, server::Node* to,
+  void Heard(node::Node* from, node::Node* to,
              const raft::Message& message);
 
   Random random_;

@@ -40,7 +40,7 @@ std::string JsonString(const std::string& text) {
 std::string StateOf(Member* member) {
   if (!member->up()) return "down";
   if (member->paused()) return "paused";
-  const server::ReplicatorStatus status = member->node()->replication();
+  const node::ReplicatorStatus status = member->node()->replication();
   if (status.leader == member->id()) return "leader";
   return status.leader == MemberId() ? "no leader" : "follower";
 }

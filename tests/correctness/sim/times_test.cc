@@ -25,8 +25,8 @@ class ClockJumpTest : public testing::TestWithParam<uint64_t> {
     bool between_good_clocks = false;
   };
 
-  static server::NodeOptions FrequentSnapshots() {
-    server::NodeOptions options;
+  static node::NodeOptions FrequentSnapshots() {
+    node::NodeOptions options;
     options.snapshot_count = 10;
     options.snapshot_catch_up_entries = 2;
     return options;

@@ -155,14 +155,14 @@ class UrlTransport final : public raft::Transport {
   // Others hold weak pointers, which expire with the process.
   const std::shared_ptr<UrlTransport*> life_ =
       std::make_shared<UrlTransport*>(this);
-  server::Node* node_ = nullptr;
+  node::Node* node_ = nullptr;
   raft::Handshake* handshake_ = nullptr;
   raft::Receiver* receiver_ = nullptr;
   std::map<MemberId, Peer> peers_;
 };
 
 // Calls that a follower forwards to its leader time out.
-class UrlLeaderClient final : public server::LeaderClient {
+class UrlLeaderClient final : public node::LeaderClient {
  public:
   template <typename Result>
   using Reply = std::function<void(StatusOr<Result>)>;
@@ -173,10 +173,10 @@ class UrlLeaderClient final : public server::LeaderClient {
     reply(errors::TimedOut());
   }
   void DescribeLease(MemberId, LeaseId, bool, Duration,
-                     Reply<server::LeaseDescription> reply) override {
+                     Reply<node::LeaseDescription> reply) override {
     reply(errors::TimedOut());
   }
-  void PromoteMember(MemberId, const server::Promotion&,
+  void PromoteMember(MemberId, const node::Promotion&,
                      Reply<snapshot::Membership> reply) override {
     reply(errors::TimedOut());
   }
@@ -184,20 +184,20 @@ class UrlLeaderClient final : public server::LeaderClient {
               std::function<void(const Status&)> reply) override {
     reply(errors::TimedOut());
   }
-  void Release(MemberId member, Reply<server::MemberRelease> reply) override {
-    Ask(member, reply, [](server::Node* node) {
-      return server::MemberRelease{.version = node->level().ServerVersion(),
+  void Release(MemberId member, Reply<node::MemberRelease> reply) override {
+    Ask(member, reply, [](node::Node* node) {
+      return node::MemberRelease{.version = node->level().ServerVersion(),
                                    .knows_new_voters = true,
                                    .keeps_deadlines = true,
                                    .keeps_history = true};
     });
   }
   void HashKv(MemberId member, Revision revision,
-              Reply<server::MemberHash> reply) override {
+              Reply<node::MemberHash> reply) override {
     Ask(member, reply,
-        [revision](server::Node* node) -> StatusOr<server::MemberHash> {
+        [revision](node::Node* node) -> StatusOr<node::MemberHash> {
           ASSIGN_OR_RETURN(const auto hash, node->store()->HashKv(revision));
-          return server::MemberHash{hash.hash, hash.current,
+          return node::MemberHash{hash.hash, hash.current,
                                     hash.compact_revision};
         });
   }
@@ -226,12 +226,12 @@ std::unique_ptr<raft::Transport> UrlNetwork::NewTransport(
   return std::make_unique<UrlTransport>(this, url);
 }
 
-std::unique_ptr<server::LeaderClient> UrlNetwork::NewLeaderClient(
+std::unique_ptr<node::LeaderClient> UrlNetwork::NewLeaderClient(
     const std::string& url) {
   return std::make_unique<UrlLeaderClient>(ports_.at(url));
 }
 
-void UrlNetwork::Serve(const std::string& url, server::Node* node) {
+void UrlNetwork::Serve(const std::string& url, node::Node* node) {
   ports_.at(url)->node_ = node;
 }
 

@@ -22,15 +22,15 @@ class UrlTransport;
 class UrlNetwork {
  public:
   // Sees each message that a node is given, if its sender still runs.
-  using Observer = std::function<void(server::Node* from, server::Node* to,
+  using Observer = std::function<void(node::Node* from, node::Node* to,
                                       const raft::Message&)>;
 
   UrlNetwork(SimWorld* world, uint64_t seed, Observer observer);
 
   // For one life of the process at `url`.
   std::unique_ptr<raft::Transport> NewTransport(const std::string& url);
-  std::unique_ptr<server::LeaderClient> NewLeaderClient(const std::string& url);
-  void Serve(const std::string& url, server::Node* node);
+  std::unique_ptr<node::LeaderClient> NewLeaderClient(const std::string& url);
+  void Serve(const std::string& url, node::Node* node);
 
   // REQUIRES: a node runs at `url`.
   raft::Handshake* HandshakeAt(const std::string& url) const;

@@ -234,10 +234,10 @@ void Workload::GoesDown(Member* member) {
 
 void Workload::Propose(
     const Shared& call,
-    std::function<void(const Shared&, const server::ApplyResult&)> done) {
+    std::function<void(const Shared&, const node::ApplyResult&)> done) {
   call->member->node()->Propose(&call->request,
                                 [this, call, done = std::move(done)](
-                                    StatusOr<server::ApplyResult> result) {
+                                    StatusOr<node::ApplyResult> result) {
                                   if (call->ended) return;
                                   if (!result.ok())
                                     return End(call, result.status(), "");
@@ -266,7 +266,7 @@ void Workload::Put(size_t client, Member* member) {
   call->request.mutable_put()->set_key(key);
   call->request.mutable_put()->set_value(value);
   Propose(call, [this, key, value](const Shared& ended,
-                                   const server::ApplyResult& result) {
+                                   const node::ApplyResult& result) {
     const auto* put = std::get_if<PutResult>(&result);
     if (put == nullptr) return truth_->Violated("a put has another answer");
     const int64_t revision = put->revision.value();
@@ -282,7 +282,7 @@ void Workload::Delete(size_t client, Member* member) {
   const Shared call = NewCall(client, member, "delete " + key);
   call->request.mutable_delete_range()->set_key(key);
   Propose(call,
-          [this, key](const Shared& ended, const server::ApplyResult& result) {
+          [this, key](const Shared& ended, const node::ApplyResult& result) {
             const auto* deleted = std::get_if<DeleteRangeResult>(&result);
             if (deleted == nullptr)
               return truth_->Violated(
@@ -343,7 +343,7 @@ void Workload::Swap(size_t client, Member* member,
   put->set_value(value);
   txn->add_failure()->mutable_request_range()->set_key(key);
   Propose(call, [this, swap](const Shared& ended,
-                             const server::ApplyResult& result) {
+                             const node::ApplyResult& result) {
     const auto* answer = std::get_if<TxnResult>(&result);
     if (answer == nullptr) return truth_->Violated("a txn has another answer");
     Told(ended, answer->revision.value());
@@ -409,7 +409,7 @@ void Workload::Compact(size_t client, Member* member) {
   const Shared call =
       NewCall(client, member, "compact " + std::to_string(revision));
   call->request.mutable_compaction()->set_revision(revision);
-  Propose(call, [this](const Shared& ended, const server::ApplyResult&) {
+  Propose(call, [this](const Shared& ended, const node::ApplyResult&) {
     End(ended, Status::Ok(), "");
   });
 }
@@ -454,7 +454,7 @@ void Workload::GrantLease(Lease* lease, Member* member) {
   lease->key = "lease" + std::to_string(id);
   member->node()->Propose(
       &call->request, [this, call, lease, id, grant_number = lease->grants](
-                          const StatusOr<server::ApplyResult>& result) {
+                          const StatusOr<node::ApplyResult>& result) {
         // Ignore a late response to an abandoned grant.
         if (lease->grants != grant_number) return;
         lease->busy = false;
@@ -477,7 +477,7 @@ void Workload::PutUnderLease(Lease* lease, Member* member) {
   put->set_lease(lease->id);
   member->node()->Propose(&call->request,
                           [call, lease, id = lease->id](
-                              const StatusOr<server::ApplyResult>& result) {
+                              const StatusOr<node::ApplyResult>& result) {
                             if (result.ok() && lease->id == id) {
                               lease->has_key = true;
                             }

@@ -98,7 +98,7 @@ class Workload {
   Shared NewCall(size_t client, Member* member, std::string what);
   void Propose(
       const Shared& call,
-      std::function<void(const Shared&, const server::ApplyResult&)> done);
+      std::function<void(const Shared&, const node::ApplyResult&)> done);
   // Records that the response to `call` has `revision`.
   void Told(const Shared& call, int64_t revision);
   static testing::Truth::Asked Asked(const Shared& call);

@@ -19,8 +19,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-server::NodeOptions KeepingAMinute() {
-  server::NodeOptions options;
+node::NodeOptions KeepingAMinute() {
+  node::NodeOptions options;
   options.auto_compaction.period = 1min;
   return options;
 }
@@ -59,7 +59,7 @@ TEST_P(WrongClockTest, KeysAndHistoryGoNeitherEarlyNorLate) {
   Put("after");
   const Timestamp now(Duration(wrong_->WallNow()) - error_);
   EXPECT_LT(std::chrono::abs(
-                *server::TimeOfRevision(store(), store().revision()) - now),
+                *node::TimeOfRevision(store(), store().revision()) - now),
             1s);
   cluster_.RunFor(20s);
   EXPECT_EQ(store().stats().keys, 2);
@@ -125,7 +125,7 @@ TEST(JumpingClocksTest, AWriteWaitsForNewReadings) {
   }
   const Timestamp now(Duration(member.WallNow()));
   const Revision put = cluster.Put(&member, "k", "v").value();
-  EXPECT_GT(server::TimeOfRevision(*member->store(), put), now - 1s);
+  EXPECT_GT(node::TimeOfRevision(*member->store(), put), now - 1s);
 }
 
 TEST(TwoClocksTest, EachMemberGoesByItsOwnAndReportsTheSkew) {
@@ -160,7 +160,7 @@ TEST(RetentionTest, WarnsOfADowntimeButNotOfTimeThatPasses) {
   const int64_t later = member.WallNow() + Duration(48h).count();
   for (const bool runs : {false, true}) {
     RecordingLogger logger;
-    server::HistoryAge age(member->store(), 24h, &logger);
+    node::HistoryAge age(member->store(), 24h, &logger);
     if (runs) {
       EXPECT_EQ(age.OldestToKeep(member.WallNow()), Revision(1));
     }
@@ -200,7 +200,7 @@ TEST(RetentionTest, RemembersADowntimeUntilACompactedRevisionAgesByIt) {
   Member& member = cluster.member(0);
   member->keeper()->Set({"", Duration::max()}, [](auto&) {});
   cluster.RunFor(10s);
-  server::DowntimeWatch watch;
+  node::DowntimeWatch watch;
   const Revision before = cluster.Put(&member, "k", "v").value();
   member.SetClockError(48h);
   Revision last;
@@ -210,7 +210,7 @@ TEST(RetentionTest, RemembersADowntimeUntilACompactedRevisionAgesByIt) {
   }
   CHECK_OK(cluster.Propose(&member, requests::Compact(last.value())));
   cluster.RunFor(10s);
-  ASSERT_EQ(server::TimeOfRevision(*member->store(), before), std::nullopt);
+  ASSERT_EQ(node::TimeOfRevision(*member->store(), before), std::nullopt);
   EXPECT_GE(watch.GapAfter(*member->store(), before, 24h), 48h);
   EXPECT_EQ(watch.GapAfter(*member->store(), before + 1, 24h), std::nullopt);
 }
@@ -232,7 +232,7 @@ TEST(RetentionTest, TakesNoPauseOfTheKeptKeysForADowntime) {
   const Revision last = cluster.Put(&member, "kept", "v").value();
   CHECK_OK(cluster.Propose(&member, requests::Compact(last.value())));
   cluster.RunFor(10s);
-  server::DowntimeWatch watch;
+  node::DowntimeWatch watch;
   watch.Observe(member.WallNow());
   EXPECT_EQ(watch.GapAfter(*member->store(), before, 24h), std::nullopt);
 }

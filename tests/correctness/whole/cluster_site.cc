@@ -72,7 +72,7 @@ sim::ClusterOptions DrawClusterOptions(Run* run) {
   Random& random = run->random();
   sim::ClusterOptions options = {.members = run->AnyOf({3U, 3U, 3U, 5U}),
                                  .seed = random.Next() >> 16};
-  server::NodeOptions& node = options.node;
+  node::NodeOptions& node = options.node;
   node.btree.page_size = run->AnyOf({1024U, 4096U});
   node.batch_interval = milliseconds(random.Between(20, 300));
   node.index_file = {.changes = random.Between(10, 100),
@@ -167,7 +167,7 @@ ClusterSite::ClusterSite(Run* run, Truth* truth, sim::Cluster* cluster)
   SleepFor(seconds(6));  // the members learn each other's versions
   if (run_.Has(Topic::kLimit)) {
     limits_.keys = random_.Between(2, 10);
-    Propose(server::LimitRequest(
+    Propose(node::LimitRequest(
         {.set = {
              .prefixes = {{Text(kLimitedFolder), {.keys = limits_.keys}}}}}));
   }

@@ -115,7 +115,7 @@ void StandbySite::LosePrimary() {
 
 void StandbySite::Promote(Revisions revisions) {
   // Without `force`, a promotion takes five seconds longer.
-  const server::PromoteRequest request = {
+  const node::PromoteRequest request = {
       .force = !random_.OneIn(4),
       .keep_revision = revisions == Revisions::kKept};
   bool crashes = random_.OneIn(3);
@@ -126,7 +126,7 @@ void StandbySite::Promote(Revisions revisions) {
              crashes ? ", with a crash" : "");
   const std::unique_ptr<Client> client = Connect({standby_}, user());
   const bool promoted = Eventually([&] {
-    const auto bytes = client->Call(server::kPromoteMethod, request.Encode());
+    const auto bytes = client->Call(node::kPromoteMethod, request.Encode());
     // The server restarts in the course of a promotion.
     if (bytes.status().code() == Code::kUnavailable) return false;
     if (!bytes.ok()) run_.Fail("the promotion fails: ", bytes.status());
@@ -135,7 +135,7 @@ void StandbySite::Promote(Revisions revisions) {
       Check(standby_->Stop(SIGKILL));
       Check(standby_->Start(flags));
     }
-    return server::PromoteResponse::Decode(*bytes).value().promoted;
+    return node::PromoteResponse::Decode(*bytes).value().promoted;
   });
   if (!promoted) run_.Fail("the promotion does not finish");
   Check(standby_->AwaitReady());

@@ -16,10 +16,10 @@
 #include "raft/shell/testing/fakes.h"
 #include "node/state/entry_observer.h"
 
-namespace strata::member {
+namespace strata::server {
 namespace {
 
-class SoleFounderTest : public testing::Test, public server::EntryObserver {
+class SoleFounderTest : public testing::Test, public node::EntryObserver {
  protected:
   ~SoleFounderTest() override {
     for (const auto* loop : {&loop_, &log_, &flusher_, &background_}) {
@@ -30,7 +30,7 @@ class SoleFounderTest : public testing::Test, public server::EntryObserver {
   // Starts the member with this name, of `members`, on an empty directory.
   void Found(const std::string& name, const std::string& members) {
     options_.env = &env_;
-    server::NodeOptions& node = options_.node;
+    node::NodeOptions& node = options_.node;
     node.name = name;
     node.data_dir = name;
     node.initial_cluster = members;
@@ -38,7 +38,7 @@ class SoleFounderTest : public testing::Test, public server::EntryObserver {
     node.advertise_client_urls = {"http://" + name + ":2379"};
     node.btree.initial_mmap_bytes = 1 << 20;
     node.wal_segment_bytes = 64 << 10;
-    node_ = server::Node::Open(node, {.env = &env_,
+    node_ = node::Node::Open(node, {.env = &env_,
                                       .loop = loop_.get(),
                                       .flusher = flusher_.get(),
                                       .background = background_.get(),
@@ -62,8 +62,8 @@ class SoleFounderTest : public testing::Test, public server::EntryObserver {
     watch_(call);
   }
 
-  void OnReset(const server::AppliedPoint&) override {}
-  void OnApplied(const server::AppliedPoint&, raft::EntryType,
+  void OnReset(const node::AppliedPoint&) override {}
+  void OnApplied(const node::AppliedPoint&, raft::EntryType,
                  std::string_view) override {
     Call();
   }
@@ -77,7 +77,7 @@ class SoleFounderTest : public testing::Test, public server::EntryObserver {
   const std::unique_ptr<SimLoop> background_ = world_.NewLoop("background");
   raft::FakeTransport transport_;
   ServerOptions options_;
-  std::unique_ptr<server::Node> node_;
+  std::unique_ptr<node::Node> node_;
   std::function<void(const rpc::HttpRequest&)> watch_;
   int calls_while_one_is_listed_ = 0;
   Status fatal_;
@@ -102,4 +102,4 @@ INSTANTIATE_TEST_SUITE_P(Each, FounderOfThreeTest,
                          testing::Values("a", "b", "c"));
 
 }  // namespace
-}  // namespace strata::member
+}  // namespace strata::server

@@ -187,7 +187,7 @@ TEST_F(ProtoCodecsTest, KeptHistory) {
 }
 
 TEST_F(ProtoCodecsTest, Limits) {
-  const server::Limits limits = {
+  const node::Limits limits = {
       .prefixes = {{"p", {.bytes = 3, .keys = 4, .report_only = true}}},
       .callers = {{"*",
                    {.requests_per_second = 5,
@@ -196,7 +196,7 @@ TEST_F(ProtoCodecsTest, Limits) {
                     .leases = 8,
                     .read_bytes_per_second = 9,
                     .report_only = true}}}};
-  ExpectSame(server::LimitChange{.remove_all = true,
+  ExpectSame(node::LimitChange{.remove_all = true,
                                  .remove = {.prefixes = {{"q", {}}}},
                                  .set = limits},
              "LimitChange", R"(
@@ -208,9 +208,9 @@ TEST_F(ProtoCodecsTest, Limits) {
 }
 
 TEST_F(ProtoCodecsTest, Usage) {
-  EXPECT_EQ(server::UsageReport::kQuickRequest,
+  EXPECT_EQ(node::UsageReport::kQuickRequest,
             Bytes("UsageRequest", "quick: true"));
-  const server::CallerUsage caller = {.caller = "c",
+  const node::CallerUsage caller = {.caller = "c",
                                       .address = "h",
                                       .requests = 4,
                                       .received_bytes = 5,
@@ -226,14 +226,14 @@ TEST_F(ProtoCodecsTest, Usage) {
                                       .seconds_per_second = 3.5,
                                       .watchers = 10,
                                       .leases = 11};
-  const server::PrefixUsage prefix = {.prefix = "p",
+  const node::PrefixUsage prefix = {.prefix = "p",
                                       .keys = 4,
                                       .rows = 5,
                                       .live_bytes = 6,
                                       .history_bytes = 7,
                                       .exceeded = 8,
                                       .estimated = true};
-  ExpectSame(server::UsageReport{.member = MemberId(UINT64_MAX),
+  ExpectSame(node::UsageReport{.member = MemberId(UINT64_MAX),
                                  .limits = {.prefixes = {{"p", {}}}},
                                  .callers = {caller},
                                  .limited = {prefix},
@@ -278,14 +278,14 @@ TEST_F(ProtoCodecsTest, Erase) {
 }
 
 TEST_F(ProtoCodecsTest, ArchiveAndStandby) {
-  ExpectSame(server::BaseCall{.ticket = 1, .timeline = "t", .revision = 3},
+  ExpectSame(node::BaseCall{.ticket = 1, .timeline = "t", .revision = 3},
              "Base", R"(ticket: 1 timeline: "t" revision: 3)");
-  ExpectSame(server::PromoteRequest{.force = true}, "PromoteRequest",
+  ExpectSame(node::PromoteRequest{.force = true}, "PromoteRequest",
              "force: true");
-  ExpectSame(server::PromoteRequest{.keep_revision = true}, "PromoteRequest",
+  ExpectSame(node::PromoteRequest{.keep_revision = true}, "PromoteRequest",
              "keep_revision: true");
   ExpectSame(
-      server::PromoteResponse{.promoted = true,
+      node::PromoteResponse{.promoted = true,
                               .last_revision = 2,
                               .first_revision = 3,
                               .remarks = "r"},

@@ -47,7 +47,7 @@ TEST_F(SharedLogTest, TheStoreClosesAfterAHaltInTheMiddleOfAnEntry) {
   const auto link = log_->Connect();
   for (const uint64_t sequence : {1u, 2u}) {
     const std::string entry =
-        server::EncodeEnvelope({.writer = 1, .sequence = sequence}, "");
+        node::EncodeEnvelope({.writer = 1, .sequence = sequence}, "");
     const std::string_view bytes = entry;
     ASSERT_EQ(link->Append({&bytes, 1}), Status::Ok());
   }
@@ -63,19 +63,19 @@ TEST_F(SharedLogTest, TheStoreClosesAfterAHaltInTheMiddleOfAnEntry) {
           .value();
   raft::FakeMachine machine;
   machine.before_apply = [&] { machine.halted = true; };
-  server::NodeOptions options;
+  node::NodeOptions options;
   options.replication_timeout = std::chrono::minutes(1);
-  const server::NodeDeps world = {.loop = loop.get(),
+  const node::NodeDeps world = {.loop = loop.get(),
                                   .logger = Logger::Null(),
                                   .on_fatal = nullptr,
                                   .replication = link.get()};
-  server::NodeCounters counters;
-  server::SharedReplicator replicator({.options = &options,
+  node::NodeCounters counters;
+  node::SharedReplicator replicator({.options = &options,
                                        .world = &world,
                                        .store = store.get(),
                                        .machine = &machine,
                                        .counters = &counters},
-                                      server::LogState::Begin(1));
+                                      node::LogState::Begin(1));
   replicator.Start();
   EXPECT_TRUE(Fails(replicator.CatchUp().status(), Code::kDataLoss, "entry 2"));
   replicator.Stop();

@@ -18,11 +18,11 @@
 namespace strata {
 namespace {
 
-using server::Envelope;
+using node::Envelope;
 
 Envelope::Kind KindOf(const std::string& entry) {
   std::string_view payload;
-  return server::DecodeEnvelope({1, entry}, LogIndex(1), &payload)->kind;
+  return node::DecodeEnvelope({1, entry}, LogIndex(1), &payload)->kind;
 }
 
 // The entries of this kind in the log.
@@ -95,7 +95,7 @@ TEST_F(SharedLogTest, AnExpiryLosesAgainstARenewalBeforeIt) {
   const std::string expiry = EntriesOf(*log_, Envelope::Kind::kExpire).at(0);
   ASSERT_EQ(expired.entries.back(), expiry);
   const auto entry = [id](Envelope::Kind kind) {
-    return server::EncodeEnvelope(
+    return node::EncodeEnvelope(
         {.kind = kind, .writer = 1, .sequence = 1, .lease = id}, "");
   };
   for (const auto kind : {Envelope::Kind::kRenew, Envelope::Kind::kProbe,
@@ -232,11 +232,11 @@ TEST(LeaseClocksTest, ReportsTheEarlierBoundAndExpiresAtTheLater) {
   };
   const auto seconds = [](int count) { return std::chrono::seconds(count); };
   const LeaseId id(1);
-  server::LeaseClocks clocks;
+  node::LeaseClocks clocks;
   const auto due = [&] { return clocks.by_due().begin()->first; };
   clocks.Renew(id, 60, {.index = LogIndex(5), .before = at(100)});
   EXPECT_EQ(clocks.LeastLeft(id, at(100)), seconds(0));
-  const server::LeaseClocks::Left left = {id, seconds(20), seconds(21)};
+  const node::LeaseClocks::Left left = {id, seconds(20), seconds(21)};
   clocks.Learn(left, LogIndex(4), at(100), at(101));
   EXPECT_FALSE(clocks.all_known()) << "the answer precedes the renewal";
   clocks.Learn(left, LogIndex(5), at(100), at(101));

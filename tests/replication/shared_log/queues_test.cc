@@ -44,9 +44,9 @@ class SharedLogQueueTest : public testing::Test {
     ++(status == errors::TooManyRequests() ? refused_ : failed_);
   }
   void Write(uint64_t bytes) {
-    auto proposal = std::make_unique<server::Proposal>();
+    auto proposal = std::make_unique<node::Proposal>();
     proposal->bytes = bytes;
-    proposal->reply = [this](const StatusOr<server::ApplyResult>& result) {
+    proposal->reply = [this](const StatusOr<node::ApplyResult>& result) {
       Count(result.status());
     };
     appender_.Add({}, std::move(proposal));
@@ -70,17 +70,17 @@ class SharedLogQueueTest : public testing::Test {
   const std::shared_ptr<MemoryReplication> link_ =
       std::make_shared<MemoryLog>()->Connect();
   const std::unique_ptr<Loop> loop_ = NewThreadedLoop("queues");
-  const server::NodeOptions options_ = {};
-  const server::NodeDeps world_ = {.loop = loop_.get(),
+  const node::NodeOptions options_ = {};
+  const node::NodeDeps world_ = {.loop = loop_.get(),
                                    .logger = Logger::Null(),
                                    .on_fatal = nullptr,
                                    .replication = link_.get()};
-  server::NodeCounters counters_;
-  server::SharedContext context_{
+  node::NodeCounters counters_;
+  node::SharedContext context_{
       {.options = &options_, .world = &world_, .counters = &counters_},
-      server::LogState::Begin(1)};
-  server::Appender appender_{&context_, 2};
-  server::ReadBarrier barrier_{&context_};
+      node::LogState::Begin(1)};
+  node::Appender appender_{&context_, 2};
+  node::ReadBarrier barrier_{&context_};
 };
 
 TEST_F(SharedLogQueueTest, TheNumberOfWritesIsLimited) {
@@ -92,7 +92,7 @@ TEST_F(SharedLogQueueTest, TheBytesOfWritesAreLimited) {
 }
 
 TEST_F(SharedLogQueueTest, TheLargestWriteLeavesRoomForOthers) {
-  ExpectRoomFor(4, [this] { Write(server::kMaxProposalBytes); });
+  ExpectRoomFor(4, [this] { Write(node::kMaxProposalBytes); });
 }
 
 TEST_F(SharedLogQueueTest, TheNumberOfReadsIsLimited) {

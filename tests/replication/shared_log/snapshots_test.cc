@@ -138,7 +138,7 @@ TEST_F(SharedLogTest, ABackupLeavesTheLogAndSeedsAnother) {
   a = {};
   EXPECT_TRUE(Fails(Db::Open("a", Options()).status(),
                     Code::kFailedPrecondition, "stratautl snapshot restore"));
-  CHECK_OK(server::RestoreSnapshot(
+  CHECK_OK(node::RestoreSnapshot(
       &env_,
       {.snapshot = "backup",
        .data_dir = "restored",

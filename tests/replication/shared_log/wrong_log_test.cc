@@ -120,19 +120,19 @@ TEST_F(SharedLogTest, InvalidEntriesInTheLogAreNotApplied) {
     log_->Restore(content);
     return OpenError("a");
   };
-  server::Envelope header = {.writer = 1, .sequence = 1};
+  node::Envelope header = {.writer = 1, .sequence = 1};
   // Field 5000 is a request that no version has.
-  EXPECT_TRUE(Fails(with(server::EncodeEnvelope(header, "\xc0\xb8\x02\x01")),
+  EXPECT_TRUE(Fails(with(node::EncodeEnvelope(header, "\xc0\xb8\x02\x01")),
                     Code::kUnimplemented, "entry 3"));
-  EXPECT_TRUE(Fails(with(server::EncodeEnvelope(header, "\xff")),
+  EXPECT_TRUE(Fails(with(node::EncodeEnvelope(header, "\xff")),
                     Code::kDataLoss, "entry 3"));
-  std::string later = server::EncodeEnvelope(header, "");
+  std::string later = node::EncodeEnvelope(header, "");
   later[4] = 2;
   StoreLittle32(later.data(), crc32c::Value(later.substr(4)));
   EXPECT_TRUE(Fails(with(later), Code::kUnimplemented, "entry 3"));
   header.sequence = 2;
   header.continues = true;
-  EXPECT_TRUE(Fails(with(server::EncodeEnvelope(header, "")), Code::kDataLoss,
+  EXPECT_TRUE(Fails(with(node::EncodeEnvelope(header, "")), Code::kDataLoss,
                     "entry 3 of the replication log is out of order"));
   // A plug-in that retried its Append.
   EXPECT_EQ(with(good.entries.back()), Status::Ok());
@@ -142,9 +142,9 @@ TEST_F(SharedLogTest, InvalidEntriesInTheLogAreNotApplied) {
 TEST_F(SharedLogTest, OldWritersAreForgotten) {
   PutMany(*Open("old"), 1);
   MemoryLog::Content content = log_->content();
-  for (uint64_t writer = 1; writer <= server::LogState::kMaxWriters; ++writer) {
+  for (uint64_t writer = 1; writer <= node::LogState::kMaxWriters; ++writer) {
     content.entries.push_back(
-        server::EncodeEnvelope({.writer = writer, .sequence = 1}, ""));
+        node::EncodeEnvelope({.writer = writer, .sequence = 1}, ""));
   }
   log_->Restore(content);
   const Instance a = OpenTrimming("a");

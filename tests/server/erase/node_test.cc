@@ -86,7 +86,7 @@ class NodeErasureTest : public testing::Test {
   }
 
   FakeEnv env_{{.file_bytes_max = 16 << 20}};
-  server::SimNode node_{&env_};
+  node::SimNode node_{&env_};
 };
 
 // Backups, snapshots for peers and an archive's bases are all such images.

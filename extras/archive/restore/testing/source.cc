@@ -20,15 +20,15 @@ namespace strata::archive {
 struct TestSource::Machine {
   FakeEnv env;
   std::unique_ptr<Loop> loop = NewThreadedLoop("source");
-  server::Cluster cluster;
-  server::Alarms alarms;
-  server::Lessor lessor{loop.get(), nullptr, nullptr,
+  node::Cluster cluster;
+  node::Alarms alarms;
+  node::Lessor lessor{loop.get(), nullptr, nullptr,
                         limits::kMinLeaseTtlSeconds};
-  server::SimpleTokens tokens{Level::V3_5(), Duration(), loop.get(), nullptr};
-  server::AuthStore auth{Level::V3_5(), server::kMinBcryptCost, &tokens,
+  node::SimpleTokens tokens{Level::V3_5(), Duration(), loop.get(), nullptr};
+  node::AuthStore auth{Level::V3_5(), node::kMinBcryptCost, &tokens,
                          Logger::Null()};
-  server::NodeCounters counters;
-  std::optional<server::Applier> applier;
+  node::NodeCounters counters;
+  std::optional<node::Applier> applier;
   std::promise<void> compacted;
 };
 
@@ -66,7 +66,7 @@ TestSource::TestSource(const Archive* archive, Timeline timeline)
                {.flusher = m.loop.get()}, Logger::Null())
                .value();
   CHECK_OK(m.auth.Restore(*store_));
-  m.applier.emplace(server::AppliedTo{store_.get(), &m.cluster, &m.alarms,
+  m.applier.emplace(node::AppliedTo{store_.get(), &m.cluster, &m.alarms,
                                       &m.lessor, &m.auth, &m.counters},
                     [&m](Revision) { m.compacted.set_value(); });
   CHECK_OK(archive_->PutTimeline(timeline_));

@@ -117,7 +117,7 @@ SimMember::SimMember(SimWorld* world, MemoryBucket* bucket, const SimLog* log,
 
 SimMember::~SimMember() { Kill(); }
 
-server::AppliedPoint SimMember::Point() const {
+node::AppliedPoint SimMember::Point() const {
   return {
       .index = applied(),
       .term = log_->at(applied_ - 1).term,

@@ -90,7 +90,7 @@ class SimMember final : public Source {
  private:
   class SkewedLoop;
 
-  server::AppliedPoint Point() const;
+  node::AppliedPoint Point() const;
 
   SimWorld* const world_;
   MemoryBucket* const bucket_;
