@@ -1,10 +1,22 @@
-"""The C++ toolchain of --config=arm64: Debian's cross compiler, and tools/third_party/arm64."""
+"""The C++ toolchain of --config=arm64: conda-forge's cross compiler and Debian's libraries (tools/arm64_libraries)."""
 
 # The flags are those that Bazel chooses for the machine's own gcc.
 _BUILD = """
 load("@bazel_tools//tools/cpp:unix_cc_toolchain_config.bzl", "cc_toolchain_config")
 
 LIBRARIES = {libraries}
+
+GCC = LIBRARIES + "/gcc"
+
+# Debian's libraries need Debian's C library, which is newer than the compiler's own.
+LIBC = "/usr/aarch64-linux-gnu"
+
+# This libstdc++ refers to these weakly, so a static program would get null pointers for them.
+WEAK = ["__pthread_key_create", "sched_yield"] + ["pthread_" + name for name in [
+    "cond_broadcast", "cond_destroy", "cond_signal", "cond_wait", "create", "detach", "getspecific", "join",
+    "key_create", "key_delete", "mutex_lock", "mutex_unlock", "once", "rwlock_rdlock", "rwlock_unlock",
+    "rwlock_wrlock", "setspecific",
+]]
 
 cc_toolchain_suite(
     name = "toolchain",
@@ -37,8 +49,11 @@ cc_toolchain_config(
     abi_libc_version = "glibc",
     abi_version = "aarch64",
     compile_flags = [
-        "-isystem" + LIBRARIES + "/usr/include",
+        "--sysroot=" + LIBRARIES,
+        "-idirafter" + LIBC + "/include",
+        "-idirafter/usr/include",
         "-isystem" + LIBRARIES + "/usr/include/aarch64-linux-gnu",
+        "-D_GLIBCXX_GTHREAD_USE_WEAK=0",
         "-U_FORTIFY_SOURCE",
         "-fstack-protector",
         "-fno-omit-frame-pointer",
@@ -49,24 +64,27 @@ cc_toolchain_config(
     cpu = "aarch64",
     cxx_builtin_include_directories = [
         LIBRARIES,
-        "/usr/aarch64-linux-gnu/include",
+        LIBC,
         "/usr/include",
-        "/usr/lib/gcc-cross/aarch64-linux-gnu",
     ],
     dbg_compile_flags = ["-g"],
     host_system_name = "local",
     link_flags = [
+        "--sysroot=" + LIBRARIES,
+        "-B" + LIBC + "/lib",
+        "-Wl,-rpath-link," + LIBC + "/lib",
+        "-static-libgcc",
         "-L" + LIBRARIES + "/usr/lib/aarch64-linux-gnu",
         "-Wl,-z,relro,-z,now",
-    ],
-    # Debian's static LevelDB and protobuf need the first two.
-    link_libs = ["-lsnappy", "-lz", "-lstdc++", "-lm"],
+    ] + ["-Wl,--undefined=" + name for name in WEAK],
+    # Debian's static LevelDB and protobuf need the first two. Debian's libstdc++ is too old for the image.
+    link_libs = ["-lsnappy", "-lz", "-l:libstdc++.a", "-lm"],
     opt_compile_flags = ["-g0", "-O2", "-D_FORTIFY_SOURCE=1", "-DNDEBUG", "-ffunction-sections", "-fdata-sections"],
     opt_link_flags = ["-Wl,--gc-sections"],
     target_libc = "glibc",
     target_system_name = "aarch64-linux-gnu",
     tool_paths = {{
-        tool: "/usr/bin/aarch64-linux-gnu-" + tool
+        tool: GCC + "/bin/aarch64-conda-linux-gnu-" + tool
         for tool in ["ar", "cpp", "dwp", "gcc", "gcov", "ld", "llvm-cov", "nm", "objcopy", "objdump", "strip"]
     }},
     toolchain_identifier = "aarch64-linux-gnu",
