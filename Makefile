@@ -187,4 +187,4 @@ compdb: setup ## compile_commands.json, for clangd and other editors.
 
 format: ## Format every C++ file.
 	@tools/setup checks
-	@git ls-files -z '*.cc' '*.h' | xargs -0 tools/clang_format -i
+	@git ls-files -z '*.cc' '*.h' | xargs -0 clang-format-22 -i

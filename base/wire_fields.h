@@ -110,29 +110,19 @@ template <typename T>
 concept IsString =
     std::is_same_v<T, std::string> || std::is_same_v<T, std::string_view>;
 template <typename T>
-concept IsOptional = requires(T field) {
-  field.has_value();
-};
+concept IsOptional = requires(T field) { field.has_value(); };
 template <typename T>
-concept IsVector = requires(T field) {
-  field.emplace_back();
-};
+concept IsVector = requires(T field) { field.emplace_back(); };
 template <typename T>
-concept IsMap = requires {
-  typename T::mapped_type;
-};
+concept IsMap = requires { typename T::mapped_type; };
 template <typename T>
-concept IsAdapter = requires(T field) {
-  field.Get();
-};
+concept IsAdapter = requires(T field) { field.Get(); };
 template <typename T>
-concept IsTagged = requires {
-  typename T::rep;
-}
-&&!std::is_same_v<T, Duration>;
+concept IsTagged =
+    requires { typename T::rep; } && !std::is_same_v<T, Duration>;
 template <typename T>
 concept IsNumber = std::is_arithmetic_v<T> || std::is_same_v<T, Duration> ||
-    IsTagged<T> || IsAdapter<T>;
+                   IsTagged<T> || IsAdapter<T>;
 template <typename Map>
 using EntryOf = std::pair<std::string, typename Map::mapped_type>;
 

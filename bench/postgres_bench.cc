@@ -19,11 +19,11 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/cli/parse.h"
+#include "base/cli/process.h"
 #include "base/status.h"
 #include "bench/measure/histogram.h"
 #include "bench/print_json.h"
-#include "base/cli/parse.h"
-#include "base/cli/process.h"
 #include "strata/db.h"
 #include "strata/postgres.h"
 

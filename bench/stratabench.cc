@@ -10,6 +10,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/cli/completion.h"
+#include "base/cli/help.h"
+#include "base/cli/parse.h"
+#include "base/cli/process.h"
 #include "bench/cluster/commands.h"
 #include "bench/commands/compare.h"
 #include "bench/commands/context.h"
@@ -19,10 +23,6 @@
 #include "bench/history/command.h"
 #include "bench/keep/command.h"
 #include "bench/raft/command.h"
-#include "base/cli/completion.h"
-#include "base/cli/help.h"
-#include "base/cli/parse.h"
-#include "base/cli/process.h"
 #include "strata/version.h"
 
 namespace strata::bench {

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "base/cli/process.h"
 #include "base/env.h"
 #include "cmd/ctl/ctl.h"
-#include "base/cli/process.h"
 
 namespace {
 

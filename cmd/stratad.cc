@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/cli/process.h"
 #include "base/status.h"
 #include "cmd/daemon/check_config.h"
 #include "cmd/daemon/flags/command_line.h"
@@ -18,7 +19,6 @@
 #include "cmd/daemon/proxy_commands.h"
 #include "cmd/daemon/serve.h"
 #include "cmd/daemon/signals.h"
-#include "base/cli/process.h"
 #include "node/state/removed.h"
 
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "base/env.h"
 #include "base/cli/process.h"
+#include "base/env.h"
 #include "cmd/utl/utl.h"
 
 int main(int argc, char** argv) {

@@ -29,7 +29,8 @@ inline constexpr std::string_view kConfState = "confState";
 // Strata only: the files of the key index (engine/store/index_files.h).
 inline constexpr std::string_view kIndexFile = "strataIndexFile";
 // Strata only, while a compaction is unfinished: how far it has come
-// (engine/background/compactor.h), and the number of rows after each index file.
+// (engine/background/compactor.h), and the number of rows after each index
+// file.
 inline constexpr std::string_view kCompactionProgress = "strataCompaction";
 inline constexpr std::string_view kRowCounts = "strataRowCounts";
 // Strata only: the history's identity and the running checksum

@@ -3,11 +3,11 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/store/store.h"
-#include "raft/types.h"
+#include "node/cluster/members/member_context.h"
 #include "node/directory/data_dir.h"
 #include "node/directory/snapshotter.h"
-#include "node/cluster/members/member_context.h"
 #include "node/state/applier.h"
+#include "raft/types.h"
 
 namespace strata::node {
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/text.h"
-#include "node/common/errors.h"
 #include "node/cluster/members/leader_client.h"
+#include "node/common/errors.h"
 
 namespace strata::node {
 namespace {

@@ -7,8 +7,8 @@
 #include "base/mutex.h"
 #include "engine/history/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
-#include "node/directory/snapshotter.h"
 #include "node/cluster/members/member_context.h"
+#include "node/directory/snapshotter.h"
 #include "node/leftovers.h"
 
 namespace strata::node {

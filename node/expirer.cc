@@ -5,9 +5,9 @@
 
 #include "engine/key_value.h"
 #include "engine/store/store.h"
-#include "node/proto/raft_internal.pb.h"
-#include "node/common/errors.h"
 #include "node/clock_poller.h"
+#include "node/common/errors.h"
+#include "node/proto/raft_internal.pb.h"
 
 namespace strata::node {
 namespace {

@@ -4,13 +4,13 @@
 #include <functional>
 
 #include "base/status.h"
-#include "node/proto/raft_internal.pb.h"
 #include "node/auth/auth.h"
+#include "node/clock_poller.h"
 #include "node/cluster/members/feature_support.h"
 #include "node/cluster/members/member_context.h"
-#include "node/clock_poller.h"
 #include "node/expirer.h"
 #include "node/proposals.h"
+#include "node/proto/raft_internal.pb.h"
 
 namespace strata::node {
 

@@ -5,14 +5,14 @@
 #include <utility>
 
 #include "base/text.h"
-#include "engine/history/state/kept_trims.h"
 #include "engine/history/keep_requests.h"
+#include "engine/history/state/kept_trims.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
-#include "node/directory/data_dir.h"
 #include "node/clock_poller.h"
-#include "node/proposals.h"
+#include "node/directory/data_dir.h"
 #include "node/limits/space/disk_space.h"
+#include "node/proposals.h"
 #include "node/state/history_age.h"
 
 namespace strata::node {

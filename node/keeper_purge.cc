@@ -5,17 +5,17 @@
 #include <string>
 #include <utility>
 
+#include "engine/history/keep_requests.h"
 #include "engine/history/read/past_tally.h"
 #include "engine/history/state/kept_state.h"
-#include "engine/history/keep_requests.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
 #include "node/auth/auth.h"
 #include "node/common/errors.h"
 #include "node/expirer.h"
 #include "node/keeper.h"
-#include "node/proposals.h"
 #include "node/limits/space/disk_space.h"
+#include "node/proposals.h"
 
 namespace strata::node {
 namespace {

@@ -2,11 +2,11 @@
 
 #include "base/types.h"
 #include "engine/store/store.h"
-#include "raft/options.h"
 #include "node/cluster/members/cluster_version.h"
 #include "node/cluster/members/member_context.h"
 #include "node/cluster/members/new_voters.h"
 #include "node/state/lessor.h"
+#include "raft/options.h"
 
 namespace strata::node {
 

@@ -12,9 +12,9 @@
 #include "base/mutex.h"
 #include "base/status.h"
 #include "base/types.h"
-#include "node/common/errors.h"
 #include "node/cluster/members/consensus.h"
 #include "node/cluster/members/member_context.h"
+#include "node/common/errors.h"
 
 namespace strata::node {
 

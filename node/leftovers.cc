@@ -6,8 +6,8 @@
 
 #include "base/shortage.h"
 #include "engine/convertible.h"
-#include "node/directory/data_dir.h"
 #include "node/common/layout.h"
+#include "node/directory/data_dir.h"
 #include "wal/log_files.h"
 
 namespace strata::node {

@@ -11,17 +11,16 @@
 #include "base/types.h"
 #include "engine/store/store.h"
 #include "engine/watch/watch_hub.h"
-#include "node/proto/raft_internal.pb.h"
-#include "raft/shell/machine.h"
+#include "node/applied_position.h"
 #include "node/cluster/members/cluster_version.h"
 #include "node/cluster/members/member_context.h"
 #include "node/cluster/members/new_voters.h"
 #include "node/cluster/members/peers.h"
-#include "node/applied_position.h"
 #include "node/entry_clock.h"
 #include "node/leader_duties.h"
 #include "node/member_store.h"
 #include "node/proposals.h"
+#include "node/proto/raft_internal.pb.h"
 #include "node/quota_room.h"
 #include "node/snapshot_installer.h"
 #include "node/snapshot_maker.h"
@@ -29,6 +28,7 @@
 #include "node/state/command.h"
 #include "node/state/entry_observer.h"
 #include "node/stats/slow_log.h"
+#include "raft/shell/machine.h"
 
 namespace strata::node {
 

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "engine/store/open_store.h"
-#include "node/storage_settings.h"
-#include "node/replication/log_before_store.h"
 #include "node/limits/space/disk_space.h"
+#include "node/replication/log_before_store.h"
+#include "node/storage_settings.h"
 
 namespace strata::node {
 

@@ -4,8 +4,8 @@
 
 #include "base/status.h"
 #include "engine/store/store.h"
-#include "node/directory/data_dir.h"
 #include "node/cluster/members/member_context.h"
+#include "node/directory/data_dir.h"
 #include "node/replaceable_store.h"
 
 namespace strata::node {

@@ -15,7 +15,6 @@
 #include "node/cluster/lineage/history.h"
 #include "node/cluster/members/leader_client.h"
 #include "node/cluster/members/peer_report.h"
-#include "node/storage_settings.h"
 #include "node/common/options.h"
 #include "node/replication/replicator.h"
 #include "node/state/apply_result.h"
@@ -23,6 +22,7 @@
 #include "node/state/plain_write.h"
 #include "node/stats/node_stats.h"
 #include "node/stats/slow_log.h"
+#include "node/storage_settings.h"
 #include "snapshot/snap_file.h"
 #include "strata/level.h"
 

@@ -8,31 +8,31 @@
 #include <utility>
 #include <vector>
 
-#include "node/limits/callers/ledger.h"
-#include "node/directory/data_dir.h"
-#include "node/common/errors.h"
 #include "node/cluster/members/cluster_version.h"
 #include "node/cluster/members/member_changes.h"
 #include "node/cluster/members/member_context.h"
 #include "node/cluster/members/new_voters.h"
 #include "node/cluster/members/peers.h"
 #include "node/cluster/members/publisher.h"
+#include "node/common/errors.h"
+#include "node/directory/data_dir.h"
 #include "node/expiry.h"
 #include "node/keeper.h"
 #include "node/lease_requests.h"
+#include "node/limits/callers/ledger.h"
+#include "node/limits/space/disk_space.h"
+#include "node/limits/tenants/tenants.h"
 #include "node/member_machine.h"
 #include "node/member_store.h"
 #include "node/node.h"
 #include "node/own_requests.h"
 #include "node/proposals.h"
 #include "node/replicators.h"
-#include "node/workers.h"
-#include "node/limits/space/disk_space.h"
 #include "node/state/alarms.h"
 #include "node/state/compaction_waiters.h"
 #include "node/state/entry_observer.h"
 #include "node/state/lessor.h"
-#include "node/limits/tenants/tenants.h"
+#include "node/workers.h"
 
 namespace strata::node {
 
@@ -48,8 +48,8 @@ namespace strata::node {
 //   auth                users, roles, and logins (node/auth/)
 //   expiry              puts with a TTL, and the deletes that end them
 //   keeper              the rules that keep history, and purges
-//   tenants             limits, and the usage of prefixes (node/limits/tenants/)
-//   own_requests        the member's internal requests
+//   tenants             limits, and the usage of prefixes
+//   (node/limits/tenants/) own_requests        the member's internal requests
 //   workers             background work
 //   member_store        how the store is opened
 //   node/cluster/members/     membership and the cluster version

@@ -10,10 +10,10 @@
 #include "base/testing/fake_env.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/store/lease_table.h"
-#include "raft/shell/incoming_snapshot.h"
 #include "node/common/errors.h"
 #include "node/testing/requests.h"
 #include "node/testing/sim_node.h"
+#include "raft/shell/incoming_snapshot.h"
 #include "wal/wal.h"
 
 namespace strata::node {

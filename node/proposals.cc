@@ -9,10 +9,10 @@
 #include "node/common/errors.h"
 #include "node/limits/space/disk_space.h"
 #include "node/limits/space/space_cost.h"
+#include "node/limits/tenants/stored_limits.h"
 #include "node/state/count_guard.h"
 #include "node/state/entry_stamp.h"
 #include "node/state/quota.h"
-#include "node/limits/tenants/stored_limits.h"
 
 namespace strata::node {
 namespace {

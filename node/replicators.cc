@@ -12,10 +12,10 @@
 #include "base/loop/run_and_wait.h"
 #include "engine/store/lease_table.h"
 #include "node/auth/simple_tokens.h"
-#include "node/directory/opening.h"
+#include "node/cluster/members/event_log.h"
 #include "node/common/errors.h"
 #include "node/common/layout.h"
-#include "node/cluster/members/event_log.h"
+#include "node/directory/opening.h"
 #include "node/replication/incoming_database.h"
 #include "node/replication/local_replicator.h"
 #include "node/replication/raft_replicator.h"
@@ -65,10 +65,10 @@ bool NeedsMarks(const MemberContext& member) {
          member.world.observer != nullptr || member.options.force_new_cluster;
 }
 
-// A member that has had an archive must keep its epochs (node/cluster/lineage/).
-// After a crash, the archive may have entries beyond the member's bookmark,
-// which records how far it has uploaded. Once the log is trimmed, only their
-// epoch proves that those entries came from this store.
+// A member that has had an archive must keep its epochs
+// (node/cluster/lineage/). After a crash, the archive may have entries beyond
+// the member's bookmark, which records how far it has uploaded. Once the log is
+// trimmed, only their epoch proves that those entries came from this store.
 bool HasHadArchive(const MemberContext& member) {
   return member.world.env->Exists(
       layout::InMember(member.options.data_dir, layout::kArchiveBookmark));

@@ -6,16 +6,16 @@
 #include "base/status.h"
 #include "engine/store/store.h"
 #include "node/auth/auth.h"
-#include "node/directory/data_dir.h"
 #include "node/cluster/members/cluster_version.h"
 #include "node/cluster/members/feature_support.h"
 #include "node/cluster/members/member_context.h"
 #include "node/cluster/members/peers.h"
 #include "node/cluster/members/publisher.h"
+#include "node/directory/data_dir.h"
 #include "node/member_machine.h"
 #include "node/proposals.h"
-#include "node/workers.h"
 #include "node/state/lessor.h"
+#include "node/workers.h"
 #include "wal/wal.h"
 
 namespace strata::raft {

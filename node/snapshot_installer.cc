@@ -6,11 +6,11 @@
 
 #include "engine/backends/backend_dir.h"
 #include "engine/backends/btree_backend.h"
-#include "raft/shell/incoming_snapshot.h"
 #include "node/directory/data_dir.h"
 #include "node/directory/stored_cluster.h"
-#include "node/member_store.h"
 #include "node/limits/tenants/tenants.h"
+#include "node/member_store.h"
+#include "raft/shell/incoming_snapshot.h"
 #include "snapshot/snap_file.h"
 
 namespace strata::node {

@@ -7,14 +7,14 @@
 #include "base/types.h"
 #include "engine/store/store.h"
 #include "engine/watch/watch_hub.h"
-#include "raft/types.h"
+#include "node/applied_position.h"
 #include "node/auth/auth_store.h"
 #include "node/cluster/members/member_context.h"
 #include "node/cluster/members/peers.h"
-#include "node/applied_position.h"
 #include "node/replaceable_store.h"
 #include "node/state/alarms.h"
 #include "node/state/compaction_waiters.h"
+#include "raft/types.h"
 
 namespace strata::node {
 

@@ -5,10 +5,10 @@
 
 #include "base/status.h"
 #include "engine/store/store.h"
-#include "raft/message.h"
-#include "raft/shell/transport.h"
 #include "node/cluster/members/consensus.h"
 #include "node/cluster/members/member_context.h"
+#include "raft/message.h"
+#include "raft/shell/transport.h"
 
 namespace strata::node {
 

@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "engine/history/read/skips.h"
-#include "node/common/errors.h"
 #include "node/cluster/members/leader_client.h"
+#include "node/common/errors.h"
 #include "node/state/history_age.h"
 
 namespace strata::node {

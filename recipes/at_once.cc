@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "library/db/author.h"
-#include "strata/transaction.h"
 #include "strata/client.h"
+#include "strata/transaction.h"
 
 namespace strata {
 

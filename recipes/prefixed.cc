@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/status.h"
-#include "library/db/forwarding_db.h"
 #include "engine/history/keep_requests.h"
 #include "engine/key_bounds.h"
+#include "library/db/forwarding_db.h"
 #include "recipes/at_once.h"
 #include "recipes/prefix_codec.h"
 #include "recipes/prefixed_reads.h"

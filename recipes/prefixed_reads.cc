@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "base/status.h"
-#include "library/db/key_intervals.h"
 #include "engine/history/history_gap.h"
 #include "engine/key_bounds.h"
+#include "library/db/key_intervals.h"
 #include "recipes/prefix_codec.h"
 #include "strata/sources.h"
 

@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "node/common/lock_queue.h"
-#include "strata/session.h"
 #include "recipes/session_core.h"
+#include "strata/session.h"
 #include "strata/txn.h"
 
 namespace strata {

@@ -5,6 +5,8 @@
 
 #include "base/logger.h"
 #include "base/loop.h"
+#include "node/limits/load/read_pool.h"
+#include "node/node.h"
 #include "rpc/api/cluster_service.h"
 #include "rpc/api/health_service.h"
 #include "rpc/api/kv_service.h"
@@ -16,8 +18,6 @@
 #include "rpc/auth/auth_service.h"
 #include "rpc/locks/election_service.h"
 #include "rpc/locks/lock_service.h"
-#include "node/limits/load/read_pool.h"
-#include "node/node.h"
 
 // A member's v3 API services, independent of the transport. Thread-safe: they
 // share only the node. A request lives on an arena, which its handler may also
@@ -63,8 +63,7 @@ class Services {
   std::vector<UnaryMethod> OwnMethods();
 
  private:
-  static std::shared_ptr<node::ReadPool> NewReadPool(
-      const ServiceLoops& loops);
+  static std::shared_ptr<node::ReadPool> NewReadPool(const ServiceLoops& loops);
 
   node::Node* const node_;
   const ServiceLoops loops_;

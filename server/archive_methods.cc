@@ -4,9 +4,9 @@
 #include <string>
 #include <utility>
 
-#include "extras/archive/standby/status_field.h"
 #include "base/text.h"
 #include "base/wire.h"
+#include "extras/archive/standby/status_field.h"
 #include "node/common/base_call.h"
 
 namespace strata::server {
@@ -47,8 +47,7 @@ void AddArchiveProblems(const archive::Service* service,
   };
 }
 
-StatusOr<std::string> ServeTakeBase(archive::Service* service,
-                                    node::Node* node,
+StatusOr<std::string> ServeTakeBase(archive::Service* service, node::Node* node,
                                     const node::Credentials& credentials,
                                     std::string_view bytes) {
   RETURN_IF_ERROR(node->auth()->CheckRoot(credentials));

@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "extras/archive/writer/service.h"
-#include "rpc/api/unary.h"
 #include "node/node.h"
+#include "rpc/api/unary.h"
 
 namespace strata::server {
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/env.h"
-#include "rpc/discovery/srv_cluster.h"
 #include "node/directory/identity.h"
+#include "rpc/discovery/srv_cluster.h"
 
 namespace strata::server {
 namespace {
@@ -30,7 +30,7 @@ Status FindByDns(const BootstrapOptions& flags, node::NodeOptions* options,
           logger));
   ASSIGN_OR_RETURN(const auto members,
                    node::ParseInitialCluster(options->initial_cluster,
-                                               options->initial_cluster_token));
+                                             options->initial_cluster_token));
   // Both sets of URLs lead to this member. Advertise those from DNS, because
   // the other members know no other name.
   const auto self =

@@ -4,9 +4,9 @@
 
 #include "base/logger.h"
 #include "base/status.h"
-#include "server/options.h"
-#include "rpc/net/tls.h"
 #include "node/node.h"
+#include "rpc/net/tls.h"
+#include "server/options.h"
 
 namespace strata::server {
 

@@ -13,26 +13,26 @@
 #include <system_error>
 #include <utility>
 
-#include "extras/archive/writer/service.h"
 #include "base/env.h"
 #include "base/limits.h"
 #include "base/posix/cpu_quota.h"
 #include "base/shortage.h"
 #include "base/text.h"
 #include "base/wire.h"
-#include "server/archive_methods.h"
+#include "extras/archive/writer/service.h"
 #include "extras/console/console.h"
-#include "server/erase_method.h"
-#include "server/log_opener.h"
-#include "server/stuck_calls.h"
-#include "server/tenant_methods.h"
+#include "node/common/errors.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/http/access.h"
 #include "rpc/monitor/archive_metrics.h"
 #include "rpc/monitor/metrics.h"
 #include "rpc/monitor/prefix_metrics.h"
 #include "rpc/monitor/rejoin_metrics.h"
-#include "node/common/errors.h"
+#include "server/archive_methods.h"
+#include "server/erase_method.h"
+#include "server/log_opener.h"
+#include "server/stuck_calls.h"
+#include "server/tenant_methods.h"
 
 namespace strata::server {
 namespace {

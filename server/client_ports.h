@@ -4,14 +4,14 @@
 #include <string>
 #include <vector>
 
-#include "extras/archive/writer/service.h"
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/loop/stall_watch.h"
 #include "base/status.h"
+#include "extras/archive/writer/service.h"
 #include "extras/console/console.h"
-#include "server/options.h"
-#include "server/server.h"
+#include "node/cluster/rejoin/progress.h"
+#include "node/node.h"
 #include "rpc/callers/caller_metrics.h"
 #include "rpc/callers/gate.h"
 #include "rpc/gateway/leader_streams.h"
@@ -31,8 +31,8 @@
 #include "rpc/peer/stats.h"
 #include "rpc/port_mux.h"
 #include "rpc/services.h"
-#include "node/node.h"
-#include "node/cluster/rejoin/progress.h"
+#include "server/options.h"
+#include "server/server.h"
 
 namespace strata::server {
 
@@ -60,9 +60,9 @@ class ClientPorts {
     const rpc::CertificateMonitor* certificates = nullptr;
     Logger* logger = Logger::Null();
     const node::rejoin::Progress* rejoin = nullptr;  // with --auto-rejoin
-    archive::Service* archive = nullptr;               // null: none
-    const ServerExtension* extension = nullptr;        // may be null
-    const LogOpener* log_opener = nullptr;             // null: no shared log
+    archive::Service* archive = nullptr;             // null: none
+    const ServerExtension* extension = nullptr;      // may be null
+    const LogOpener* log_opener = nullptr;           // null: no shared log
     std::vector<rpc::UnaryMethod> more_methods = {};
     rpc::AuditLog* audit = nullptr;  // null: none; outlives the ports
   };

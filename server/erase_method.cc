@@ -7,8 +7,8 @@
 
 #include "base/bytes.h"
 #include "base/mutex.h"
-#include "rpc/api/erase_call.h"
 #include "node/erasure.h"
+#include "rpc/api/erase_call.h"
 
 namespace strata::server {
 namespace {
@@ -90,12 +90,11 @@ rpc::UnaryMethod EraseMethod(node::Node* node, archive::Service* archiver,
   // Shared, because the transports copy their methods.
   const auto erasures =
       std::make_shared<ClientErasures>(node, archiver, archive, audit);
-  const auto call = [erasures](const node::Credentials& credentials,
-                               std::string_view request,
-                               google::protobuf::Arena*,
-                               const rpc::Reply& reply) {
-    reply(erasures->Serve(credentials, request));
-  };
+  const auto call =
+      [erasures](const node::Credentials& credentials, std::string_view request,
+                 google::protobuf::Arena*, const rpc::Reply& reply) {
+        reply(erasures->Serve(credentials, request));
+      };
   return {.path = rpc::kEraseMethod, .call = call};
 }
 

@@ -1,8 +1,8 @@
 #pragma once
 
 #include "extras/archive/writer/service.h"
-#include "rpc/api/unary.h"
 #include "node/node.h"
+#include "rpc/api/unary.h"
 #include "strata/archive_options.h"
 #include "strata/audit_options.h"
 

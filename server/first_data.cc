@@ -6,15 +6,15 @@
 #include <utility>
 #include <vector>
 
-#include "extras/archive/restore/plan.h"
-#include "extras/archive/restore/restore.h"
 #include "base/long_step.h"
 #include "base/posix/environment.h"
 #include "base/random.h"
 #include "base/strings.h"
-#include "server/own_archive.h"
+#include "extras/archive/restore/plan.h"
+#include "extras/archive/restore/restore.h"
 #include "node/cluster/rejoin/record.h"
 #include "node/cluster/rejoin/recovery.h"
+#include "server/own_archive.h"
 
 namespace strata::server {
 namespace {
@@ -63,7 +63,7 @@ void LogClearedAlarms(const std::vector<std::string>& alarms, Logger* logger) {
 
 // This member as a cluster of one, which its listed peers may join.
 StatusOr<node::RestoreOptions> SoleMember(Env* env,
-                                            const node::NodeOptions& node) {
+                                          const node::NodeOptions& node) {
   node::rejoin::Orders orders;
   ASSIGN_OR_RETURN(orders.invited, node::rejoin::ListedPeers(node));
   std::vector<std::string> pairs = node.initial_advertise_peer_urls;

@@ -6,21 +6,21 @@
 #include <optional>
 #include <string>
 
-#include "extras/archive/restore/open.h"
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/status.h"
-#include "server/options.h"
+#include "extras/archive/restore/open.h"
+#include "node/cluster/rejoin/founding.h"
 #include "node/directory/restore.h"
 #include "node/directory/start_plan.h"
-#include "node/cluster/rejoin/founding.h"
+#include "server/options.h"
 
 namespace strata::server {
 
 // The flags that decide a new cluster's first data, for a member whose `node`
 // replaces options.node.
-StatusOr<node::StartFacts::Flags> FirstDataFlags(
-    const ServerOptions& options, const node::NodeOptions& node);
+StatusOr<node::StartFacts::Flags> FirstDataFlags(const ServerOptions& options,
+                                                 const node::NodeOptions& node);
 
 // Gives a new cluster the initial data that node::DecideStart chooses, on a
 // thread of its own: from its own archive, from the --restore-* flags, or none.
@@ -31,8 +31,9 @@ class FirstData {
 
   // Returns null if the options cannot keep a cluster from starting empty.
   // `node` replaces options.node. Contacts no server.
-  static StatusOr<std::unique_ptr<FirstData>> New(
-      ServerOptions options, const node::NodeOptions& node, Logger* logger);
+  static StatusOr<std::unique_ptr<FirstData>> New(ServerOptions options,
+                                                  const node::NodeOptions& node,
+                                                  Logger* logger);
   ~FirstData();  // cancels a restore
 
   // For --auto-rejoin. Any thread.

@@ -5,11 +5,11 @@
 #include <future>
 #include <utility>
 
+#include "node/common/log_services.h"
+#include "node/directory/data_dir.h"
+#include "rpc/monitor/metric_families.h"
 #include "server/client_ports.h"
 #include "server/first_data.h"
-#include "rpc/monitor/metric_families.h"
-#include "node/directory/data_dir.h"
-#include "node/common/log_services.h"
 #include "strata/replication.h"
 
 namespace strata::server {
@@ -123,8 +123,7 @@ LogOpener::Opened LogOpener::OpenOnce(const node::NodeOptions& node,
 }
 
 LogOpener::Opened LogOpener::Attempt(const node::NodeOptions& node,
-                                     const node::NodeDeps& world,
-                                     bool again) {
+                                     const node::NodeDeps& world, bool again) {
   // Not the first time, because a directory with a copy opens without the log.
   if (again) {
     RETURN_IF_ERROR(world.replication->LastIndex().status());

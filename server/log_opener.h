@@ -9,12 +9,12 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "base/status.h"
+#include "node/node.h"
+#include "rpc/net/listener.h"
+#include "rpc/net/tls.h"
 #include "server/options.h"
 #include "server/server.h"
 #include "server/waiting_ports.h"
-#include "rpc/net/listener.h"
-#include "rpc/net/tls.h"
-#include "node/node.h"
 
 namespace strata::server {
 
@@ -34,8 +34,8 @@ class LogOpener {
   // Blocks; Canceled if ServerHooks::pause gives up. `listeners` are the bound
   // client ports, which may be replaced.
   StatusOr<std::unique_ptr<node::Node>> Open(node::NodeOptions node,
-                                               const node::NodeDeps& world,
-                                               rpc::Listeners* listeners);
+                                             const node::NodeDeps& world,
+                                             rpc::Listeners* listeners);
 
   // The log's metrics, which are 0 if `opener` is null. Any thread, after Open.
   static std::string MetricsText(const LogOpener* opener);

@@ -8,17 +8,17 @@
 
 #include "base/bytes.h"
 #include "base/strings.h"
+#include "node/cluster/rejoin/rejoin.h"
+#include "node/common/errors.h"
 #include "server/orders.h"
 #include "server/readiness.h"
-#include "node/common/errors.h"
-#include "node/cluster/rejoin/rejoin.h"
 
 namespace strata::server {
 namespace {
 
-using rpc::peer::Mismatch;
 using node::rejoin::RecoverRequest;
 using node::rejoin::Survivor;
+using rpc::peer::Mismatch;
 
 // In election timeouts: an ordinary election or start is shorter.
 constexpr int kLostQuorumTimeouts = 4;
@@ -74,8 +74,7 @@ Isolation FindIsolation(const QuorumDeps& deps) {
   return {.text = "the quorum is lost: " + name + " reaches " +
                   std::to_string(voters - missing.size()) + " of " +
                   std::to_string(voters) + " voters, and not " +
-                  JoinCommas(missing) + ". " +
-                  node::rejoin::kLostQuorumAdvice};
+                  JoinCommas(missing) + ". " + node::rejoin::kLostQuorumAdvice};
 }
 
 void CheckQuorumLater(const QuorumDeps& deps, Loop* loop, Time warn_at) {
@@ -152,7 +151,7 @@ void ServeWithPassword(const QuorumDeps& deps, const RecoverRequest& request,
   node::Auth* const auth = deps.node->auth();
   const auto kept = auth->store().PasswordOf(request.user);
   const node::Caller caller{.user = request.user,
-                              .revision = kept.ok() ? kept->revision : 0};
+                            .revision = kept.ok() ? kept->revision : 0};
   auth->logins()->Check(
       request.user, request.password, kept.ok() ? kept->hash : "",
       [deps, request, auth, caller, verified_user,

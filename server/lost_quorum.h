@@ -6,12 +6,12 @@
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/status.h"
-#include "server/options.h"
+#include "node/cluster/rejoin/recovery_call.h"
+#include "node/node.h"
 #include "raft/shell/transport.h"
 #include "rpc/api/unary.h"
 #include "rpc/peer/stats.h"
-#include "node/node.h"
-#include "node/cluster/rejoin/recovery_call.h"
+#include "server/options.h"
 
 // Handles a lost quorum in a running member: logs how to recover, and serves
 // `stratactl cluster recover`.

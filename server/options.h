@@ -9,14 +9,14 @@
 #include <vector>
 
 #include "base/env.h"
+#include "node/common/options.h"
 #include "rpc/discovery/discovery.h"
-#include "server/tls.h"
-#include "server/urls.h"
 #include "rpc/grpc/grpc_server.h"
 #include "rpc/http/access.h"
 #include "rpc/monitor/metrics.h"
 #include "rpc/services.h"
-#include "node/common/options.h"
+#include "server/tls.h"
+#include "server/urls.h"
 #include "strata/archive_options.h"
 #include "strata/audit_options.h"
 

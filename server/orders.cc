@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "node/directory/data_dir.h"
-#include "node/directory/identity.h"
 #include "node/cluster/rejoin/record.h"
 #include "node/cluster/rejoin/recovery.h"
+#include "node/directory/data_dir.h"
+#include "node/directory/identity.h"
 
 namespace strata::server {
 namespace {
@@ -77,14 +77,14 @@ Status CheckListed(const ServerOptions& options) {
   const node::NodeOptions& node = options.node;
   ASSIGN_OR_RETURN(const auto listed,
                    node::ParseInitialCluster(node.initial_cluster,
-                                               node.initial_cluster_token));
+                                             node.initial_cluster_token));
   if (std::ranges::count(listed, options.recover_from,
                          &snapshot::MemberRecord::name) == 0) {
     return InvalidArgumentError("--recover-from names " + options.recover_from +
                                 ", which is not in --initial-cluster");
   }
   return node::FindLocalMember(listed, node.name,
-                                 node.initial_advertise_peer_urls)
+                               node.initial_advertise_peer_urls)
       .status();
 }
 
@@ -131,8 +131,7 @@ StatusOr<NewOrders> FindNewOrders(const ServerOptions& options,
   }
   const NewOrders found{.force = force && !orders.force_flag_used,
                         .recover = HasNewId(options, orders)};
-  if (found.recover &&
-      options.env->Exists(node::DataPaths(options.node).wal)) {
+  if (found.recover && options.env->Exists(node::DataPaths(options.node).wal)) {
     RETURN_IF_ERROR(CheckListed(options));
   }
   return found;

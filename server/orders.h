@@ -2,8 +2,8 @@
 
 #include "base/logger.h"
 #include "base/status.h"
-#include "server/options.h"
 #include "node/cluster/rejoin/recovery_call.h"
+#include "server/options.h"
 
 // Makes --force-new-cluster and --recover-from act once, although they may stay
 // in a configuration. A crash before NoteOrders repeats the forcing, which is

@@ -8,7 +8,6 @@
 #include <string>
 #include <utility>
 
-#include "extras/archive/restore/purges.h"
 #include "base/posix/environment.h"
 #include "base/random.h"
 #include "engine/btree/pinned_backend.h"
@@ -17,6 +16,7 @@
 #include "engine/meta.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/restore.h"
+#include "extras/archive/restore/purges.h"
 #include "node/cluster/lineage/history.h"
 
 namespace strata::server {

@@ -4,13 +4,13 @@
 #include <memory>
 #include <optional>
 
-#include "extras/archive/format/catalog.h"
-#include "extras/archive/restore/open.h"
-#include "extras/archive/restore/replay_options.h"
 #include "base/env.h"
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/status.h"
+#include "extras/archive/format/catalog.h"
+#include "extras/archive/restore/open.h"
+#include "extras/archive/restore/replay_options.h"
 #include "node/directory/restore.h"
 #include "strata/archive_options.h"
 

@@ -5,15 +5,15 @@
 #include <utility>
 
 #include "base/env.h"
+#include "node/cluster/members/entry_form.h"
+#include "node/cluster/rejoin/recovery.h"
+#include "node/common/layout.h"
+#include "node/directory/data_dir.h"
+#include "node/directory/identity.h"
 #include "rpc/http/access.h"
 #include "rpc/members/join.h"
 #include "rpc/members/leader_client.h"
 #include "rpc/members/member_routes.h"
-#include "node/directory/data_dir.h"
-#include "node/directory/identity.h"
-#include "node/common/layout.h"
-#include "node/cluster/members/entry_form.h"
-#include "node/cluster/rejoin/recovery.h"
 #include "wal/reader.h"
 #include "wal/wal.h"
 
@@ -49,7 +49,7 @@ Status UseListedUrls(const discovery::Pause& pause, bool join_existing,
                      node::NodeOptions* options) {
   ASSIGN_OR_RETURN(const auto members,
                    node::ParseInitialCluster(options->initial_cluster,
-                                               options->initial_cluster_token));
+                                             options->initial_cluster_token));
   rpc::peer::Names names(pause);
   std::vector<std::string>* const advertised =
       &options->initial_advertise_peer_urls;
@@ -68,10 +68,10 @@ Status Join(rpc::HttpClient* client, const discovery::Pause& pause,
   if (options->initial_cluster.empty()) return Status::Ok();
   ASSIGN_OR_RETURN(auto members,
                    node::ParseInitialCluster(options->initial_cluster,
-                                               options->initial_cluster_token));
+                                             options->initial_cluster_token));
   rpc::peer::Names names(pause);
   RETURN_IF_ERROR(node::FindLocalMember(members, options->name,
-                                          options->initial_advertise_peer_urls)
+                                        options->initial_advertise_peer_urls)
                       .status());
   const rpc::peer::JoinRequest request = {.name = options->name,
                                           .initial_cluster = std::move(members),
@@ -118,10 +118,9 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
     const std::function<Status(PeerPort*)>& rejoin) {
   PortTls flags = options.peer_tls;
   const auto open_tls = [&] {
-    return OpenPeerTls(
-        flags, options.tls, options.peer_urls,
-        node::layout::FixturesOf(options.node.data_dir, "peer"), Env::Posix(),
-        node_loop->WallNow(), logger);
+    return OpenPeerTls(flags, options.tls, options.peer_urls,
+                       node::layout::FixturesOf(options.node.data_dir, "peer"),
+                       Env::Posix(), node_loop->WallNow(), logger);
   };
   // Load TLS first, so that a member with unusable files is never announced.
   ASSIGN_OR_RETURN(std::unique_ptr<rpc::TlsContext> tls, open_tls());

@@ -6,14 +6,14 @@
 
 #include "base/loop.h"
 #include "base/loop/combining_loop.h"
-#include "server/bootstrap.h"
-#include "server/options.h"
+#include "node/node.h"
 #include "rpc/http/server.h"
 #include "rpc/net/io_thread.h"
 #include "rpc/net/tls.h"
 #include "rpc/peer/transport.h"
 #include "rpc/port_mux.h"
-#include "node/node.h"
+#include "server/bootstrap.h"
+#include "server/options.h"
 
 namespace strata::server {
 

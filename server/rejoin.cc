@@ -9,9 +9,9 @@
 #include "base/env.h"
 #include "base/loop.h"
 #include "base/mutex.h"
-#include "rpc/members/join.h"
-#include "node/directory/data_dir.h"
 #include "node/cluster/rejoin/old_files.h"
+#include "node/directory/data_dir.h"
+#include "rpc/members/join.h"
 #include "wal/wal.h"
 
 namespace strata::server {

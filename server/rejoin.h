@@ -4,10 +4,10 @@
 #include <memory>
 
 #include "base/status.h"
-#include "server/options.h"
-#include "server/server.h"
 #include "node/cluster/rejoin/progress.h"
 #include "node/cluster/rejoin/rejoin.h"
+#include "server/options.h"
+#include "server/server.h"
 
 namespace strata::server {
 

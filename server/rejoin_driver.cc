@@ -8,11 +8,11 @@
 
 #include "base/loop/run_and_wait.h"
 #include "base/random.h"
-#include "server/first_data.h"
-#include "server/waiting_ports.h"
+#include "node/directory/data_dir.h"
 #include "rpc/members/rejoin_routes.h"
 #include "rpc/monitor/rejoin_metrics.h"
-#include "node/directory/data_dir.h"
+#include "server/first_data.h"
+#include "server/waiting_ports.h"
 
 namespace strata::server {
 namespace {
@@ -56,11 +56,11 @@ Status RejoinDriver::Prepare(PeerPort* port, rpc::TlsContext* client_tls,
   RunAndWait(loop_.get(), [&] {
     rejoin_ = std::make_unique<node::rejoin::Rejoin>(
         *node, node::rejoin::Deps{.env = options_->env,
-                                    .loop = loop_.get(),
-                                    .network = network_.get(),
-                                    .logger = hooks_->logger,
-                                    .progress = link_->progress,
-                                    .random_seed = Random::SeedFromSystem()});
+                                  .loop = loop_.get(),
+                                  .network = network_.get(),
+                                  .logger = hooks_->logger,
+                                  .progress = link_->progress,
+                                  .random_seed = Random::SeedFromSystem()});
     rejoin_->Prepare(start, [promise](Result prepared) {
       promise->set_value(std::move(prepared));
     });

@@ -5,13 +5,13 @@
 
 #include "base/loop.h"
 #include "base/status.h"
+#include "node/cluster/rejoin/rejoin.h"
+#include "rpc/http/handler.h"
+#include "rpc/net/tls.h"
 #include "server/options.h"
 #include "server/peer_port.h"
 #include "server/rejoin.h"
 #include "server/server.h"
-#include "rpc/http/handler.h"
-#include "rpc/net/tls.h"
-#include "node/cluster/rejoin/rejoin.h"
 
 namespace strata::server {
 

@@ -8,9 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "extras/archive/format/records.h"
-#include "extras/archive/restore/plan.h"
-#include "extras/archive/writer/service.h"
 #include "base/bytes.h"
 #include "base/env.h"
 #include "base/long_step.h"
@@ -19,9 +16,24 @@
 #include "base/posix/cpu_quota.h"
 #include "base/random.h"
 #include "base/strings.h"
-#include "server/client_ports.h"
+#include "extras/archive/format/records.h"
+#include "extras/archive/restore/plan.h"
+#include "extras/archive/writer/service.h"
 #include "extras/console/recorder.h"
 #include "extras/console/report_routes.h"
+#include "node/common/layout.h"
+#include "node/directory/data_dir.h"
+#include "node/directory/identity.h"
+#include "node/directory/log_summary.h"
+#include "node/directory/restore.h"
+#include "node/directory/staging.h"
+#include "node/directory/start_plan.h"
+#include "rpc/callers/audit_log.h"
+#include "rpc/members/rejoin_routes.h"
+#include "rpc/monitor/certificate_monitor.h"
+#include "rpc/net/tls.h"
+#include "rpc/services.h"
+#include "server/client_ports.h"
 #include "server/first_data.h"
 #include "server/log_opener.h"
 #include "server/lost_quorum.h"
@@ -33,18 +45,6 @@
 #include "server/rejoin_driver.h"
 #include "server/sole_founder.h"
 #include "server/start_checks.h"
-#include "rpc/callers/audit_log.h"
-#include "rpc/members/rejoin_routes.h"
-#include "rpc/monitor/certificate_monitor.h"
-#include "rpc/net/tls.h"
-#include "rpc/services.h"
-#include "node/directory/data_dir.h"
-#include "node/directory/identity.h"
-#include "node/directory/log_summary.h"
-#include "node/directory/restore.h"
-#include "node/directory/staging.h"
-#include "node/directory/start_plan.h"
-#include "node/common/layout.h"
 
 namespace strata::server {
 namespace {
@@ -114,7 +114,7 @@ void WarnIfMoved(const node::NodeOptions& options, const node::Node& node,
   const auto self = membership.members.find(node.member_id());
   if (self == membership.members.end() ||
       node::rejoin::ShareUrl(self->second.peer_urls,
-                               options.initial_advertise_peer_urls)) {
+                             options.initial_advertise_peer_urls)) {
     return;
   }
   logger->Warn(
@@ -132,8 +132,7 @@ void WarnIfMoved(const node::NodeOptions& options, const node::Node& node,
 bool SkipsRevisions(const ServerOptions& options,
                     const node::NodeOptions& node) {
   if (!node.force_new_cluster || options.restore.keep_revision) return false;
-  const auto log =
-      node::ReadLogSummary(options.env, node::DataPaths(node).wal);
+  const auto log = node::ReadLogSummary(options.env, node::DataPaths(node).wal);
   return node.recovering || (log.ok() && log->last.index != LogIndex());
 }
 
@@ -141,8 +140,7 @@ bool SkipsRevisions(const ServerOptions& options,
 // can move only after the whole log is applied. Takes the forcing out of
 // `node`.
 Status ForceAndSkipRevisions(const ArchiveOptions& archive,
-                             node::NodeOptions* node,
-                             node::NodeDeps world) {
+                             node::NodeOptions* node, node::NodeDeps world) {
   world.after_flush = nullptr;
   world.random_seed = Random::SeedFromSystem();
   ASSIGN_OR_RETURN(auto forced, node::Node::Open(*node, world));
@@ -242,7 +240,7 @@ class RunningServer final : public Server {
   std::unique_ptr<Loop> compactor_;
   std::vector<std::unique_ptr<Loop>> logins_;
   std::unique_ptr<archive::Service> archive_;  // null: no --archive-url
-  std::unique_ptr<node::Node> node_;         // null: not open, or stopped
+  std::unique_ptr<node::Node> node_;           // null: not open, or stopped
   std::unique_ptr<Loop> copier_;
   std::unique_ptr<Loop> claims_;
   std::optional<StallWatch> stalls_;
@@ -307,8 +305,7 @@ Status RunningServer::Open() {
 }
 
 // Returns the options with which the directory may be opened.
-StatusOr<node::NodeOptions> RunningServer::Prepare(
-    rpc::Listeners* listeners) {
+StatusOr<node::NodeOptions> RunningServer::Prepare(rpc::Listeners* listeners) {
   node::NodeOptions node = options_.node;
   RETURN_IF_ERROR(
       node::FinishInstall(options_.env, node.data_dir, node.wal_dir));
@@ -398,15 +395,15 @@ Status RunningServer::OpenDirectory(node::NodeOptions node,
   hasher_ = NewThreadedLoop("hasher", ThreadPriority::kLow);
   compactor_ = NewCompactor(node.backend);
   node::NodeDeps world = {.env = options_.env,
-                            .loop = &loop_,
-                            .flusher = flusher_.get(),
-                            .background = background_.get(),
-                            .compactor = compactor_.get(),
-                            .helper = hasher_.get(),
-                            .watch_feeder = &watch_feeder_,
-                            .logger = logger_,
-                            .after_flush = hooks_.after_flush,
-                            .on_fatal = hooks_.on_fatal};
+                          .loop = &loop_,
+                          .flusher = flusher_.get(),
+                          .background = background_.get(),
+                          .compactor = compactor_.get(),
+                          .helper = hasher_.get(),
+                          .watch_feeder = &watch_feeder_,
+                          .logger = logger_,
+                          .after_flush = hooks_.after_flush,
+                          .on_fatal = hooks_.on_fatal};
   world.random_seed = Random::SeedFromSystem();
   if (SkipsRevisions(options_, node)) {
     RETURN_IF_ERROR(ForceAndSkipRevisions(options_.archive, &node, world));

@@ -9,10 +9,10 @@
 #include "base/loop.h"
 #include "base/loop/combining_loop.h"
 #include "base/status.h"
-#include "server/options.h"
+#include "node/node.h"
 #include "raft/shell/transport.h"
 #include "rpc/api/unary.h"
-#include "node/node.h"
+#include "server/options.h"
 
 namespace strata::archive {
 class Service;  // extras/archive/writer/service.h

@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "rpc/net/endpoint.h"
+#include "node/common/layout.h"
 #include "node/directory/data_dir.h"
 #include "node/directory/identity.h"
-#include "node/common/layout.h"
 #include "node/state/removed.h"
+#include "rpc/net/endpoint.h"
 
 namespace strata::server {
 namespace {
@@ -76,15 +76,14 @@ bool MayLeadHere(const std::string& url, const std::vector<ListenUrl>& served) {
 }
 
 // With --auto-rejoin, the applicant listens for callers itself.
-bool FoundsAlone(const ServerOptions& options,
-                 const node::NodeOptions& node) {
+bool FoundsAlone(const ServerOptions& options, const node::NodeOptions& node) {
   const node::DataPaths paths(node);
   if (node.join || node.auto_rejoin || Wal::Exists(options.env, paths.wal) ||
       options.env->Exists(paths.database)) {
     return false;
   }
   const auto listed = node::ParseInitialCluster(node.initial_cluster,
-                                                  node.initial_cluster_token);
+                                                node.initial_cluster_token);
   return (!listed.ok() || listed->size() < 2) &&
          std::ranges::any_of(node.initial_advertise_peer_urls,
                              [&](const std::string& url) {
@@ -133,21 +132,21 @@ Status ListenForOldPeers(const ServerOptions& options,
   std::future<Status> refusal = verdict->refusal.get_future();
   std::vector<std::string> urls = node.initial_advertise_peer_urls;
   std::ranges::sort(urls);
-  const auto serve =
-      [verdict, disputed, data_dir = node.data_dir,
-       self = node::MakeMemberId(urls, node.initial_cluster_token),
-       any_id_counts = disputed || HasDefaultToken(node)](
-          const rpc::HttpRequest& call, const std::string&,
-          const rpc::HttpReply& reply) {
-        reply({.status = 503, .body = "not ready\n"});
-        if (!CallsFounder(call, self, any_id_counts) ||
-            verdict->given.exchange(true)) {
-          return;
-        }
-        verdict->refusal.set_value(
-            disputed ? SecondClusterFoundedError(call, data_dir)
-                     : SecondClusterError(call, data_dir + " is empty"));
-      };
+  const auto serve = [verdict, disputed, data_dir = node.data_dir,
+                      self =
+                          node::MakeMemberId(urls, node.initial_cluster_token),
+                      any_id_counts = disputed || HasDefaultToken(node)](
+                         const rpc::HttpRequest& call, const std::string&,
+                         const rpc::HttpReply& reply) {
+    reply({.status = 503, .body = "not ready\n"});
+    if (!CallsFounder(call, self, any_id_counts) ||
+        verdict->given.exchange(true)) {
+      return;
+    }
+    verdict->refusal.set_value(
+        disputed ? SecondClusterFoundedError(call, data_dir)
+                 : SecondClusterError(call, data_dir + " is empty"));
+  };
   RETURN_IF_ERROR(port->Listen(
       options.peer_urls, {rpc::WholeBodyRoute(PeerPort::kStreams, 0, serve)}));
   const bool called =

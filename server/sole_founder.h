@@ -4,10 +4,10 @@
 
 #include "base/loop.h"
 #include "base/status.h"
+#include "node/node.h"
+#include "rpc/http/handler.h"
 #include "server/options.h"
 #include "server/peer_port.h"
-#include "rpc/http/handler.h"
-#include "node/node.h"
 
 // A member that finds an empty directory, and lists no peers, founds a cluster
 // of one. If it has in fact lost its disk, that is a second cluster. Its only

@@ -9,21 +9,21 @@
 #include <string>
 #include <utility>
 
+#include "base/loop.h"
+#include "base/mutex.h"
+#include "base/posix/environment.h"
+#include "base/random.h"
 #include "extras/archive/restore/plan.h"
 #include "extras/archive/standby/archive_source.h"
 #include "extras/archive/standby/catch_up.h"
 #include "extras/archive/standby/directory.h"
 #include "extras/archive/store/open.h"
 #include "extras/archive/store/url.h"
-#include "base/loop.h"
-#include "base/mutex.h"
-#include "base/posix/environment.h"
-#include "base/random.h"
+#include "node/common/errors.h"
+#include "node/directory/restore.h"
 #include "server/peer_port.h"
 #include "server/standby_service.h"
 #include "server/tls.h"
-#include "node/directory/restore.h"
-#include "node/common/errors.h"
 
 namespace strata::server {
 namespace {

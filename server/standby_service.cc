@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "base/text.h"
-#include "server/status_errors.h"
-#include "rpc/monitor/metric_families.h"
 #include "node/limits/load/budget.h"
+#include "rpc/monitor/metric_families.h"
+#include "server/status_errors.h"
 
 namespace strata::server {
 namespace {

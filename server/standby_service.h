@@ -7,13 +7,13 @@
 
 #include "base/loop.h"
 #include "base/status.h"
-#include "server/options.h"
-#include "server/server.h"
-#include "rpc/api/unary.h"
-#include "node/node.h"
 #include "node/common/options.h"
 #include "node/common/promote_call.h"
+#include "node/node.h"
 #include "node/replication/entry_source.h"
+#include "rpc/api/unary.h"
+#include "server/options.h"
+#include "server/server.h"
 
 namespace strata::server {
 
@@ -23,8 +23,7 @@ namespace strata::server {
 // it.
 struct StandbyService final : ServerExtension {
   // Points the node at its source and its own directory.
-  void Configure(node::NodeOptions* node,
-                 node::NodeDeps* world) const override;
+  void Configure(node::NodeOptions* node, node::NodeDeps* world) const override;
   // Adds the method that promotes, and a line to the errors of Status.
   void Extend(node::Node* node,
               std::vector<rpc::UnaryMethod>* methods) const override;
@@ -41,7 +40,7 @@ struct StandbyService final : ServerExtension {
 
   StandbyOptions options = {};
   node::EntrySource* source = nullptr;  // null once promoted
-  Loop* reader = nullptr;                 // calls `source`; also the clock
+  Loop* reader = nullptr;               // calls `source`; also the clock
   std::string node_dir = {};
   // Called for root only. Must not block.
   std::function<void(const node::PromoteRequest&, rpc::Reply)> promote =

@@ -4,11 +4,11 @@
 #include <vector>
 
 #include "extras/archive/writer/destination.h"
-#include "server/orders.h"
 #include "node/above_store.h"
 #include "node/directory/data_dir.h"
 #include "node/directory/identity.h"
 #include "node/directory/log_summary.h"
+#include "server/orders.h"
 
 namespace strata::server {
 namespace {
@@ -27,7 +27,7 @@ bool IsRestoredAloneAndUnused(Env* env, const node::DataPaths& paths) {
 Status CheckNotRestoredAlone(const ServerOptions& options) {
   const node::NodeOptions& node = options.node;
   const auto listed = node::ParseInitialCluster(node.initial_cluster,
-                                                  node.initial_cluster_token);
+                                                node.initial_cluster_token);
   if (!listed.ok() || listed->size() < 2 || node.force_new_cluster ||
       !options.recover_from.empty() || AwaitsPeers(options) ||
       !IsRestoredAloneAndUnused(options.env, node::DataPaths(node))) {

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "server/status_errors.h"
-#include "node/proto/rpc.pb.h"
 #include "node/common/errors.h"
+#include "node/proto/rpc.pb.h"
+#include "server/status_errors.h"
 
 namespace strata::server {
 namespace {

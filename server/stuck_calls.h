@@ -4,9 +4,9 @@
 
 #include "base/loop.h"
 #include "base/loop/stall_watch.h"
+#include "node/node.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
-#include "node/node.h"
 
 // What clients get from a member that is stuck, as when its disk hangs.
 //

@@ -7,11 +7,11 @@
 #include <string_view>
 #include <utility>
 
-#include "rpc/auth/await_token.h"
 #include "node/limits/callers/ledger.h"
-#include "node/quota_room.h"
 #include "node/limits/tenants/stored_limits.h"
 #include "node/limits/tenants/tenants.h"
+#include "node/quota_room.h"
+#include "rpc/auth/await_token.h"
 
 namespace strata::server {
 namespace {
@@ -30,8 +30,7 @@ std::string CallerNameOf(const node::Access& access) {
 
 // For a user other than root: the limit that applies to it, and those of the
 // prefixes that it may read entirely.
-node::Limits VisibleLimits(node::Limits limits,
-                             const node::Access& access) {
+node::Limits VisibleLimits(node::Limits limits, const node::Access& access) {
   if (access.CheckRoot().ok()) return limits;
   std::erase_if(limits.prefixes, [&](const auto& limit) {
     const std::string end = PrefixEnd(limit.first);
@@ -63,8 +62,7 @@ void ServeSetLimits(node::Node* node, const node::Access& access,
                     std::string_view bytes, const rpc::Reply& reply) {
   if (Status root = access.CheckRoot(); !root.ok())
     return reply(std::move(root));
-  const StatusOr<node::LimitChange> change =
-      node::LimitChange::Decode(bytes);
+  const StatusOr<node::LimitChange> change = node::LimitChange::Decode(bytes);
   if (!change.ok()) return reply(change.status());
   if (Status valid = change->Check(); !valid.ok())
     return reply(std::move(valid));

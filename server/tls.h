@@ -8,8 +8,8 @@
 #include "base/env.h"
 #include "base/logger.h"
 #include "base/status.h"
-#include "server/urls.h"
 #include "rpc/net/tls.h"
+#include "server/urls.h"
 
 namespace strata::server {
 

@@ -7,12 +7,12 @@
 
 #include "base/logger.h"
 #include "base/status.h"
-#include "server/options.h"
 #include "rpc/grpc/grpc_server.h"
 #include "rpc/http/server.h"
 #include "rpc/net/io_thread.h"
 #include "rpc/net/tls.h"
 #include "rpc/port_mux.h"
+#include "server/options.h"
 
 namespace strata::server {
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/strings.h"
 #include "base/cli/outcome.h"
+#include "base/strings.h"
 
 namespace strata::line {
 

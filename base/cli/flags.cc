@@ -4,10 +4,10 @@
 #include <type_traits>
 
 #include "base/byte_size.h"
-#include "base/strings.h"
-#include "base/text.h"
 #include "base/cli/numbers.h"
 #include "base/cli/strings.h"
+#include "base/strings.h"
+#include "base/text.h"
 
 namespace strata::line {
 namespace {

@@ -6,8 +6,8 @@
 #include <system_error>
 #include <utility>
 
-#include "base/text.h"
 #include "base/cli/strings.h"
+#include "base/text.h"
 
 namespace strata::line {
 namespace {

@@ -8,11 +8,11 @@
 #include <string_view>
 #include <utility>
 
-#include "base/text.h"
 #include "base/cli/help.h"
 #include "base/cli/numbers.h"
 #include "base/cli/password.h"
 #include "base/cli/strings.h"
+#include "base/text.h"
 
 namespace strata::line {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "base/status.h"
 #include "base/cli/command.h"
+#include "base/status.h"
 
 namespace strata::line {
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "bench/measure/clock.h"
-#include "rpc/channel/codec.h"
 #include "engine/btree/zstd/codec.h"
+#include "rpc/channel/codec.h"
 
 namespace strata::bench {
 namespace {

@@ -12,8 +12,8 @@
 #include "bench/cluster/messages.h"
 #include "bench/measure/format.h"
 #include "bench/measure/process_stat.h"
-#include "rpc/channel/refusals.h"
 #include "rpc/channel/codec.h"
+#include "rpc/channel/refusals.h"
 
 namespace strata::bench {
 namespace {

@@ -6,11 +6,11 @@
 #include <sstream>
 #include <utility>
 
+#include "base/cli/process.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/measure/format.h"
 #include "cmd/ctl/command.h"
-#include "base/cli/process.h"
 
 namespace strata::bench {
 namespace {

@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
+#include "base/cli/flags.h"
 #include "base/status.h"
 #include "bench/cluster/cluster.h"
 #include "bench/commands/flag_use.h"
 #include "cmd/ctl/settings.h"
-#include "base/cli/flags.h"
 
 namespace strata::bench {
 

@@ -12,9 +12,9 @@
 #include "base/wire.h"
 #include "bench/cluster/messages.h"
 #include "bench/measure/histogram.h"
-#include "rpc/channel/codec.h"
 #include "rpc/api/history_call.h"
 #include "rpc/api/keep_call.h"
+#include "rpc/channel/codec.h"
 
 namespace strata::bench {
 namespace {

@@ -14,8 +14,8 @@
 #include "base/wire.h"
 #include "bench/cluster/caller.h"
 #include "rpc/channel/channel.h"
-#include "rpc/channel/refusals.h"
 #include "rpc/channel/codec.h"
+#include "rpc/channel/refusals.h"
 #include "rpc/net/endpoint.h"
 
 namespace strata::bench {

@@ -20,7 +20,7 @@ constexpr uint64_t kPodWrites = 6;  // a create, four updates and a delete
 constexpr std::array<KindModel, 4> kKindModels = {{
     {"leases/kube-node-lease/", 600, 1.0 / 10},
     {"minions/", 8000, 1.0 / 300},
-    {"pods/default/", kPodBytes, kPodRate* kPodWrites},
+    {"pods/default/", kPodBytes, kPodRate * kPodWrites},
     {"events/default/", 700, kPodRate * 4},
 }};
 constexpr double kGetRate = 0.05;

@@ -165,7 +165,7 @@ class LargeStore {
         Wait("writing", options_.compact_every / kAftermathOneIn).status());
     const Cost used = ReadCost() - before;
     const auto removed = static_cast<double>(history_from_ - from);
-    const auto add = [&](double Cost::*kind, Metric own, const char* share) {
+    const auto add = [&](double Cost::* kind, Metric own, const char* share) {
       const double per_write = steady_.*kind / steady_.revisions;
       const double extra =
           std::max(0.0, used.*kind - per_write * used.revisions);
@@ -549,8 +549,7 @@ class LargeStore {
     };
     ASSIGN_OR_RETURN(
         Measurement measurement,
-        Await(
-            activity, done, [&] { return stored() / source; }, servers));
+        Await(activity, done, [&] { return stored() / source; }, servers));
     measurement.metrics.push_back(MebibyteMetric("new database", stored()));
     return measurement;
   }

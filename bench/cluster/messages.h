@@ -9,8 +9,8 @@
 #include "bench/cluster/objects.h"
 
 // The load's requests and responses in protobuf's wire format
-// (node/proto/rpc.proto). The generator may share its cores with the servers, so a
-// value is copied once into its request, and never out of a response.
+// (node/proto/rpc.proto). The generator may share its cores with the servers,
+// so a value is copied once into its request, and never out of a response.
 namespace strata::bench {
 
 inline constexpr std::string_view kRangeMethod = "/etcdserverpb.KV/Range";

@@ -13,8 +13,8 @@
 #include "bench/cluster/node_search.h"
 #include "bench/cluster/pacer.h"
 #include "bench/cluster/recording.h"
-#include "rpc/channel/codec.h"
 #include "engine/btree/zstd/codec.h"
+#include "rpc/channel/codec.h"
 
 namespace strata::bench {
 namespace {

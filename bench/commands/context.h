@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "base/cli/command.h"
 #include "bench/commands/flag_use.h"
 #include "bench/measure/monitor.h"
-#include "base/cli/command.h"
 
 namespace strata::bench {
 

@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
+#include "base/cli/flags.h"
+#include "base/cli/outcome.h"
 #include "base/status.h"
 #include "bench/commands/context.h"
 #include "bench/measure/result.h"
-#include "base/cli/flags.h"
-#include "base/cli/outcome.h"
 
 namespace strata::bench {
 

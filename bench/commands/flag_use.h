@@ -4,8 +4,8 @@
 #include <set>
 #include <string>
 
-#include "base/status.h"
 #include "base/cli/flags.h"
+#include "base/status.h"
 
 namespace strata::bench {
 

@@ -5,6 +5,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/cli/strings.h"
 #include "base/text.h"
 #include "bench/commands/option_workloads.h"
 #include "bench/commands/scratch_directory.h"
@@ -13,7 +14,6 @@
 #include "bench/engines/suite_data.h"
 #include "bench/measure/format.h"
 #include "bench/measure/process_stat.h"
-#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

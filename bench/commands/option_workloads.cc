@@ -5,10 +5,10 @@
 #include <cctype>
 #include <span>
 
+#include "base/cli/strings.h"
 #include "bench/measure/format.h"
 #include "bench/report/summary.h"
 #include "bench/report/verdicts.h"
-#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

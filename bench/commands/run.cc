@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/cli/strings.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/commands/scratch_directory.h"
@@ -15,7 +16,6 @@
 #include "bench/engines/records_suite.h"
 #include "bench/engines/suite_rows.h"
 #include "bench/report/verdicts.h"
-#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

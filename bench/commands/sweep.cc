@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/cli/strings.h"
 #include "base/text.h"
 #include "bench/commands/experiment.h"
 #include "bench/commands/option_sweep.h"
@@ -16,7 +17,6 @@
 #include "bench/engines/embedded_suite.h"
 #include "bench/engines/engines.h"
 #include "bench/report/verdicts.h"
-#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

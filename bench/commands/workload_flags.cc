@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/byte_size.h"
+#include "base/cli/strings.h"
 #include "base/env.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -21,7 +22,6 @@
 #include "bench/measure/process_stat.h"
 #include "bench/report/text_report.h"
 #include "bench/workloads/workload_file.h"
-#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

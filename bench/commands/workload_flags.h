@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/cli/flags.h"
 #include "base/status.h"
 #include "bench/commands/experiment.h"
 #include "bench/commands/run.h"
@@ -12,7 +13,6 @@
 #include "bench/measure/result.h"
 #include "bench/workloads/records.h"
 #include "bench/workloads/spec.h"
-#include "base/cli/flags.h"
 
 namespace strata::bench {
 

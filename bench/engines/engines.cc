@@ -10,13 +10,13 @@
 #include <thread>
 #include <utility>
 
+#include "base/cli/strings.h"
 #include "base/env.h"
 #include "base/text.h"
 #include "bench/engines/peer_options.h"
 #include "bench/engines/strata_store.h"
 #include "bench/measure/format.h"
 #include "bench/measure/process_stat.h"
-#include "base/cli/strings.h"
 #include "strata/version.h"
 
 namespace strata::bench {

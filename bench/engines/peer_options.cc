@@ -6,10 +6,10 @@
 #include <filesystem>
 
 #include "base/byte_size.h"
+#include "base/cli/flags.h"
 #include "base/env.h"
 #include "bench/measure/format.h"
 #include "bench/workloads/workload_file.h"
-#include "base/cli/flags.h"
 
 namespace strata::bench {
 namespace {

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/cli/strings.h"
 #include "base/env.h"
 #include "base/random.h"
 #include "base/text.h"
@@ -21,7 +22,6 @@
 #include "bench/engines/suite_reads.h"
 #include "bench/measure/process_stat.h"
 #include "bench/measure/statistics.h"
-#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

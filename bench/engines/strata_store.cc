@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/byte_size.h"
-#include "base/text.h"
-#include "bench/workloads/workload_file.h"
 #include "base/cli/flags.h"
 #include "base/cli/strings.h"
+#include "base/text.h"
+#include "bench/workloads/workload_file.h"
 #include "strata/db.h"
 
 namespace strata::bench {

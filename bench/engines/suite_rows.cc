@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <string_view>
 
+#include "base/cli/strings.h"
 #include "base/text.h"
 #include "bench/measure/format.h"
-#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

@@ -6,12 +6,12 @@
 #include <utility>
 #include <vector>
 
+#include "base/cli/strings.h"
 #include "base/text.h"
 #include "bench/commands/scratch_directory.h"
 #include "bench/commands/workload_flags.h"
 #include "bench/engines/engines.h"
 #include "bench/history/round.h"
-#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "bench/report/summary.h"
 #include "base/cli/encoding.h"
+#include "bench/report/summary.h"
 
 namespace strata::bench {
 namespace {

@@ -5,9 +5,9 @@
 #include <sstream>
 #include <vector>
 
-#include "base/text.h"
 #include "base/cli/numbers.h"
 #include "base/cli/strings.h"
+#include "base/text.h"
 
 namespace strata::bench {
 namespace {

@@ -4,12 +4,12 @@
 #include <set>
 #include <span>
 
+#include "base/cli/strings.h"
 #include "base/text.h"
 #include "bench/measure/format.h"
 #include "bench/measure/statistics.h"
 #include "bench/report/loads.h"
 #include "bench/report/summary.h"
-#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

@@ -11,12 +11,12 @@
 #include <vector>
 
 #include "base/byte_size.h"
+#include "base/cli/encoding.h"
+#include "base/cli/strings.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/workloads/properties.h"
 #include "bench/workloads/ycsb.h"
-#include "base/cli/encoding.h"
-#include "base/cli/strings.h"
 #include "cmd/common/yaml.h"
 
 namespace strata::bench {

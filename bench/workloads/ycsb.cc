@@ -6,11 +6,11 @@
 #include <numeric>
 #include <utility>
 
+#include "base/cli/strings.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/measure/format.h"
 #include "bench/workloads/workload_file.h"
-#include "base/cli/strings.h"
 
 namespace strata::bench {
 namespace {

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "node/common/log_services.h"
 #include "plugins/postgres/plugin.h"
 #include "plugins/postgres/system.h"
-#include "node/common/log_services.h"
 
 namespace strata::line {
 namespace {

@@ -9,12 +9,12 @@
 #include <sstream>
 #include <utility>
 
+#include "base/cli/encoding.h"
+#include "base/cli/strings.h"
 #include "base/numbers.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "base/cli/encoding.h"
-#include "base/cli/strings.h"
 
 namespace strata::text {
 namespace {

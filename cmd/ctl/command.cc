@@ -9,9 +9,9 @@
 #include <iostream>
 
 #include "base/bytes.h"
-#include "base/strings.h"
 #include "base/cli/confirm.h"
 #include "base/cli/encoding.h"
+#include "base/strings.h"
 #include "strata/client.h"
 
 namespace strata::ctl {

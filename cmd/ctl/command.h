@@ -10,15 +10,15 @@
 #include <utility>
 #include <vector>
 
+#include "base/cli/outcome.h"
+#include "base/cli/strings.h"
 #include "base/env.h"
 #include "base/loop.h"
 #include "base/status.h"
-#include "rpc/channel/channel.h"
 #include "cmd/ctl/contexts.h"
 #include "cmd/ctl/line.h"
 #include "cmd/ctl/output/output.h"
-#include "base/cli/outcome.h"
-#include "base/cli/strings.h"
+#include "rpc/channel/channel.h"
 #include "strata/client_options.h"
 
 namespace strata {

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <system_error>
 
-#include "base/text.h"
 #include "base/cli/encoding.h"
 #include "base/cli/strings.h"
+#include "base/text.h"
 #include "cmd/common/yaml.h"
 
 namespace strata::ctl {

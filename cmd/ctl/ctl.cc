@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "base/cli/completion.h"
+#include "base/cli/help.h"
 #include "base/strings.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
@@ -12,8 +14,6 @@
 #include "cmd/ctl/line.h"
 #include "cmd/ctl/settings.h"
 #include "cmd/daemon/flags/logger.h"
-#include "base/cli/completion.h"
-#include "base/cli/help.h"
 
 namespace strata::ctl {
 namespace {

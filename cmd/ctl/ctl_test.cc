@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "base/cli/outcome.h"
 #include "base/testing/fake_env.h"
 #include "cmd/ctl/line.h"
 #include "cmd/ctl/settings.h"
-#include "base/cli/outcome.h"
 
 namespace strata::ctl {
 namespace {

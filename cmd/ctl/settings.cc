@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "base/text.h"
-#include "rpc/channel/login.h"
-#include "extras/proxy/discovery.h"
 #include "base/cli/strings.h"
+#include "base/text.h"
+#include "extras/proxy/discovery.h"
+#include "rpc/channel/login.h"
 
 namespace strata::ctl {
 namespace {

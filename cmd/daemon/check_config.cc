@@ -20,17 +20,17 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "cmd/daemon/replication.h"
-#include "server/server.h"
-#include "server/standby.h"
-#include "server/tls.h"
+#include "node/auth/auth.h"
+#include "node/directory/data_dir.h"
+#include "node/directory/identity.h"
 #include "rpc/members/names.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/net/endpoint.h"
 #include "rpc/x509/identity.h"
 #include "rpc/x509/pem.h"
-#include "node/auth/auth.h"
-#include "node/directory/data_dir.h"
-#include "node/directory/identity.h"
+#include "server/server.h"
+#include "server/standby.h"
+#include "server/tls.h"
 
 namespace strata::daemon {
 namespace {
@@ -160,7 +160,7 @@ Status CheckInitialCluster(const StratadOptions& options) {
   if (node.initial_cluster.empty()) return Status::Ok();
   ASSIGN_OR_RETURN(const auto members,
                    node::ParseInitialCluster(node.initial_cluster,
-                                               node.initial_cluster_token));
+                                             node.initial_cluster_token));
   std::vector<std::string> advertised = node.initial_advertise_peer_urls;
   rpc::peer::Names names([](Duration) { return true; });  // no retries
   for (const snapshot::MemberRecord& member : members) {
@@ -206,9 +206,9 @@ Status CheckAll(const StratadOptions& options, Logger* logger) {
   }
   if (is_new) RETURN_IF_ERROR(CheckInitialCluster(options));
   return node::Auth::CheckOptions(node, {.env = Env::Posix(),
-                                           .loop = loop.get(),
-                                           .logger = logger,
-                                           .on_fatal = nullptr});
+                                         .loop = loop.get(),
+                                         .logger = logger,
+                                         .on_fatal = nullptr});
 }
 
 }  // namespace

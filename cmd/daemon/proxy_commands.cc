@@ -2,11 +2,11 @@
 
 #include <iostream>
 
-#include "base/text.h"
-#include "cmd/daemon/flags/command_line.h"
 #include "base/cli/parse.h"
 #include "base/cli/password.h"
 #include "base/cli/strings.h"
+#include "base/text.h"
+#include "cmd/daemon/flags/command_line.h"
 
 namespace strata::daemon {
 namespace {

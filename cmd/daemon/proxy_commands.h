@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "base/logger.h"
 #include "base/cli/command.h"
+#include "base/logger.h"
 
 // `stratad gateway start` and `stratad grpc-proxy start`, which run in front of
 // a cluster rather than as a member.

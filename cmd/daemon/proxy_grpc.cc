@@ -10,17 +10,17 @@
 #include "base/memory.h"
 #include "base/posix/cpu_quota.h"
 #include "base/strings.h"
-#include "rpc/channel/http2_connector.h"
-#include "rpc/channel/login.h"
 #include "cmd/daemon/flags/logger.h"
 #include "cmd/daemon/flags/tls_flags.h"
 #include "cmd/daemon/notify.h"
 #include "cmd/daemon/proxy_commands.h"
 #include "cmd/daemon/proxy_endpoints.h"
 #include "extras/proxy/grpc_proxy.h"
+#include "node/common/layout.h"
+#include "rpc/channel/http2_connector.h"
+#include "rpc/channel/login.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/net/tls.h"
-#include "node/common/layout.h"
 
 namespace strata::daemon {
 namespace {

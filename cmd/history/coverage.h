@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "library/db/gaps.h"
 #include "engine/key_bounds.h"
+#include "library/db/gaps.h"
 #include "strata/keep.h"
 
 namespace strata {

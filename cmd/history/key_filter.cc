@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "base/cli/strings.h"
 #include "cmd/history/log.h"
 #include "extras/kubernetes/keys.h"
-#include "base/cli/strings.h"
 #include "library/db/key_intervals.h"
 
 namespace strata::history {

@@ -37,8 +37,7 @@ class LogTest : public testing::Test {
     return entries;
   }
 
-  Status Walk(
-      int64_t limit, const std::function<void()>& on_change = [] {}) {
+  Status Walk(int64_t limit, const std::function<void()>& on_change = [] {}) {
     seen_.clear();
     return VisitNewestFirst(
         db_.get(), {.prefix = "a/", .limit = limit},

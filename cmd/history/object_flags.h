@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/status.h"
 #include "base/cli/flags.h"
+#include "base/status.h"
 #include "extras/readable/object_selector.h"
 
 namespace strata {

@@ -4,13 +4,13 @@
 #include <chrono>
 #include <vector>
 
+#include "base/cli/point_in_time.h"
 #include "base/numbers.h"
 #include "cmd/history/coverage.h"
-#include "base/cli/point_in_time.h"
-#include "library/db/key_intervals.h"
-#include "library/db/timed_view.h"
 #include "engine/errors.h"
 #include "engine/stamp.h"
+#include "library/db/key_intervals.h"
+#include "library/db/timed_view.h"
 
 namespace strata::history {
 namespace {

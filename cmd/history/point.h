@@ -4,9 +4,9 @@
 #include <string>
 #include <string_view>
 
+#include "base/cli/flags.h"
 #include "base/status.h"
 #include "base/time_text.h"
-#include "base/cli/flags.h"
 #include "engine/key_bounds.h"
 #include "strata/db.h"
 

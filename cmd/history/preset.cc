@@ -5,9 +5,9 @@
 #include <numeric>
 #include <utility>
 
+#include "base/cli/strings.h"
 #include "base/host/threads.h"
 #include "base/text.h"
-#include "base/cli/strings.h"
 #include "extras/readable/object_key.h"
 
 namespace strata::history {

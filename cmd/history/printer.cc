@@ -11,9 +11,9 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/cli/point_in_time.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "base/cli/point_in_time.h"
 
 namespace strata::history {
 namespace {

@@ -8,13 +8,13 @@
 #include <string>
 #include <vector>
 
+#include "base/cli/confirm.h"
+#include "base/cli/strings.h"
 #include "base/text.h"
 #include "cmd/history/coverage.h"
 #include "cmd/history/spelling.h"
 #include "cmd/history/suggest.h"
 #include "cmd/history/undo_printer.h"
-#include "base/cli/confirm.h"
-#include "base/cli/strings.h"
 #include "engine/history/keep_requests.h"
 
 namespace strata::history {

@@ -3,10 +3,10 @@
 #include <ostream>
 #include <string_view>
 
-#include "cmd/history/object_flags.h"
-#include "cmd/history/session.h"
 #include "base/cli/flags.h"
 #include "base/cli/outcome.h"
+#include "cmd/history/object_flags.h"
+#include "cmd/history/session.h"
 #include "strata/erase.h"
 
 // `purge`, for stratactl and stratautl, and what `erase` shares with it.

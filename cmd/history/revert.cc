@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/cli/confirm.h"
+#include "base/cli/strings.h"
 #include "base/numbers.h"
 #include "cmd/history/coverage.h"
 #include "cmd/history/spelling.h"
@@ -12,8 +14,6 @@
 #include "extras/kubernetes/manifest_printer.h"
 #include "extras/kubernetes/revert_rules.h"
 #include "extras/kubernetes/revert_writer.h"
-#include "base/cli/confirm.h"
-#include "base/cli/strings.h"
 
 namespace strata::history {
 namespace {

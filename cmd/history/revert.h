@@ -4,10 +4,10 @@
 #include <optional>
 #include <string>
 
-#include "cmd/history/point.h"
-#include "cmd/history/show.h"
 #include "base/cli/flags.h"
 #include "base/cli/outcome.h"
+#include "cmd/history/point.h"
+#include "cmd/history/show.h"
 
 // `revert`, for stratactl and stratautl.
 namespace strata::history {

@@ -8,14 +8,14 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/cli/confirm.h"
+#include "base/cli/point_in_time.h"
+#include "base/cli/strings.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "cmd/history/preset.h"
 #include "cmd/history/spelling.h"
 #include "cmd/history/suggest.h"
-#include "base/cli/confirm.h"
-#include "base/cli/point_in_time.h"
-#include "base/cli/strings.h"
 #include "engine/history/keep_requests.h"
 #include "extras/readable/object_key.h"
 

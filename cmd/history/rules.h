@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
-#include "cmd/history/session.h"
 #include "base/cli/flags.h"
 #include "base/cli/outcome.h"
+#include "cmd/history/session.h"
 #include "strata/keep.h"
 
 // `keep`, for stratactl and stratautl.

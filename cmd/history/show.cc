@@ -13,11 +13,11 @@
 #include "cmd/history/spelling.h"
 #include "cmd/history/suggest.h"
 #include "cmd/history/value_search.h"
-#include "library/db/key_intervals.h"
 #include "engine/key_bounds.h"
 #include "extras/readable/object.h"
 #include "extras/readable/object_change.h"
 #include "extras/readable/object_key.h"
+#include "library/db/key_intervals.h"
 
 namespace strata::history {
 namespace {

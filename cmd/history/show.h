@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
+#include "base/cli/flags.h"
 #include "base/status.h"
 #include "cmd/history/object_flags.h"
 #include "cmd/history/point.h"
 #include "cmd/history/value_printer.h"
-#include "base/cli/flags.h"
 #include "strata/db.h"
 
 // The commands history, diff and ttl, on any Db. stratactl runs them on a

@@ -7,10 +7,10 @@
 #include <set>
 #include <utility>
 
+#include "base/cli/strings.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "cmd/history/terminal.h"
-#include "base/cli/strings.h"
 #include "library/db/key_intervals.h"
 
 namespace strata::history {
@@ -60,11 +60,11 @@ void AddChangedKeys(Db* db, std::string_view scope, std::string_view name,
       std::max<int64_t>(0, now->value() - kLookupRevisionsMax));
   for (const std::string_view prefix : {name, scope}) {
     for (const WatchedChange& change : db->Changes({.prefix = prefix,
-                                       .after = after,
-                                       .reverse = true,
-                                       .limit = kLookupRowsMax,
-                                       .keys_only = true,
-                                       .skip_gaps = true}))
+                                                    .after = after,
+                                                    .reverse = true,
+                                                    .limit = kLookupRowsMax,
+                                                    .keys_only = true,
+                                                    .skip_gaps = true}))
       AddCandidate(change.kv->key, names);
   }
 }
@@ -341,13 +341,13 @@ void NoteNoChange(Db* db, const ChangesOptions& selected,
   // This reads no more revisions than the command has just read.
   if (db != nullptr && (selected.by || selected.user)) {
     for (const WatchedChange& change : db->Changes({.begin = keys.begin,
-                                       .end = keys.end,
-                                       .after = selected.after,
-                                       .until = selected.until,
-                                       .reverse = true,
-                                       .limit = kLookupRowsMax,
-                                       .keys_only = true,
-                                       .skip_gaps = true})) {
+                                                    .end = keys.end,
+                                                    .after = selected.after,
+                                                    .until = selected.until,
+                                                    .reverse = true,
+                                                    .limit = kLookupRowsMax,
+                                                    .keys_only = true,
+                                                    .skip_gaps = true})) {
       authors.names.emplace(change.by);
       users.names.emplace(change.user);
     }

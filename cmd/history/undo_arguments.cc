@@ -1,12 +1,12 @@
 #include "cmd/history/undo_arguments.h"
 
-#include "cmd/history/suggest.h"
-#include "cmd/history/terminal.h"
 #include "base/cli/numbers.h"
 #include "base/cli/point_in_time.h"
 #include "base/cli/strings.h"
-#include "library/db/key_intervals.h"
+#include "cmd/history/suggest.h"
+#include "cmd/history/terminal.h"
 #include "engine/stamp.h"
+#include "library/db/key_intervals.h"
 
 namespace strata::history {
 namespace {

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "base/cli/flags.h"
 #include "cmd/history/point.h"
 #include "cmd/history/value_printer.h"
-#include "base/cli/flags.h"
 
 // The command line that `stratactl undo` and `stratautl db undo` share.
 namespace strata::history {

@@ -3,9 +3,9 @@
 #include <nlohmann/json.hpp>
 #include <span>
 
+#include "base/cli/outcome.h"
 #include "base/status.h"
 #include "cmd/history/show.h"
-#include "base/cli/outcome.h"
 #include "strata/undo.h"
 
 // The changes in a result of Db::Undo or Db::Revert.

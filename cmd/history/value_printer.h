@@ -3,9 +3,9 @@
 #include <ostream>
 #include <string>
 
+#include "base/cli/flags.h"
 #include "base/status.h"
 #include "cmd/history/terminal.h"
-#include "base/cli/flags.h"
 #include "extras/readable/value.h"
 
 namespace strata::history {

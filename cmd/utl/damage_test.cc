@@ -47,10 +47,10 @@ TEST_F(DamageTest, AdviceFindsAFaultyRowOnAnIntactPage) {
   EXPECT_EQ(RunLine(&env_, {"db", "advice", kDb}).code, 0);
   engine::Batch batch;
   batch.Put(engine::Table::kKept, "v", "not a block of versions");
-  CHECK_OK(
-      engine::OpenBtreeBackend(&env_, kDb, {.initial_mmap_bytes = 0}, Logger::Null())
-          .value()
-          ->Write(batch));
+  CHECK_OK(engine::OpenBtreeBackend(&env_, kDb, {.initial_mmap_bytes = 0},
+                                    Logger::Null())
+               .value()
+               ->Write(batch));
   EXPECT_EQ(RunLine(&env_, {"db", "check", kDb}).code, 1);
   const LineResult advice = RunLine(&env_, {"db", "advice", kDb});
   EXPECT_EQ(advice.code, 1);

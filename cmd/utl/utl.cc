@@ -5,10 +5,10 @@
 #include <thread>
 #include <utility>
 
-#include "base/loop.h"
 #include "base/cli/completion.h"
 #include "base/cli/help.h"
 #include "base/cli/parse.h"
+#include "base/loop.h"
 #include "cmd/utl/archive/commands.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/inspect/commands.h"

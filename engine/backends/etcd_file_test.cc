@@ -387,7 +387,9 @@ TEST_F(EtcdFileTest, ChecksumsComeAndGo) {
                       std::string(i * size + 1, 'v')));
     }
   };
-  { put(Etcd(directory_), "key", 60, 60); }
+  {
+    put(Etcd(directory_), "key", 60, 60);
+  }
   EXPECT_FALSE(Marked(db_));
   uint64_t bare = 0;
   EXPECT_TRUE(Checksummed(FileAt(db_), &bare).empty());
@@ -403,7 +405,9 @@ TEST_F(EtcdFileTest, ChecksumsComeAndGo) {
   EXPECT_GT(Checksummed(FileAt(db_), &bare).size(), 20u);
   EXPECT_EQ(bare, 0u);
 
-  { put(Etcd(directory_), "more", 10, 100); }
+  {
+    put(Etcd(directory_), "more", 10, 100);
+  }
   EXPECT_FALSE(Marked(db_));
   std::string file = FileAt(db_);
   const std::vector<uint64_t> checksummed = Checksummed(file, &bare);

@@ -7,8 +7,8 @@
 #include "engine/index/layer_merge.h"
 #include "engine/index/time_table.h"
 #include "engine/key_value.h"
-#include "engine/read/hash.h"
 #include "engine/meta.h"
+#include "engine/read/hash.h"
 
 namespace strata::engine {
 namespace {

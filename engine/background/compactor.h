@@ -14,15 +14,15 @@
 #include "base/long_step.h"
 #include "base/mutex.h"
 #include "engine/backend.h"
-#include "engine/read/keyspace.h"
-#include "engine/store_options.h"
-#include "engine/store_stats.h"
 #include "engine/background/compaction_hasher.h"
 #include "engine/background/erase_queue.h"
 #include "engine/background/memtable_flusher.h"
 #include "engine/background/shrink_scheduler.h"
 #include "engine/background/worker.h"
 #include "engine/background/write_pacer.h"
+#include "engine/read/keyspace.h"
+#include "engine/store_options.h"
+#include "engine/store_stats.h"
 
 namespace strata::engine {
 

@@ -5,10 +5,10 @@
 #include "base/logger.h"
 #include "base/long_step.h"
 #include "engine/backend.h"
-#include "engine/convertible.h"
 #include "engine/background/memtable_flusher.h"
 #include "engine/background/shrink_scheduler.h"
 #include "engine/background/worker.h"
+#include "engine/convertible.h"
 
 namespace strata::engine {
 

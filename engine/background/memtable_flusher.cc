@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/index/time_table.h"
 #include "engine/background/write_pacer.h"
+#include "engine/index/time_table.h"
 
 namespace strata::engine {
 namespace {

@@ -12,11 +12,11 @@
 #include "base/logger.h"
 #include "base/mutex.h"
 #include "engine/backend.h"
+#include "engine/background/worker.h"
 #include "engine/index/memtable.h"
 #include "engine/read/keyspace.h"
 #include "engine/store_options.h"
 #include "engine/store_stats.h"
-#include "engine/background/worker.h"
 
 namespace strata::engine {
 

@@ -7,8 +7,8 @@
 
 #include "base/logger.h"
 #include "engine/backend.h"
-#include "engine/scrub.h"
 #include "engine/background/worker.h"
+#include "engine/scrub.h"
 
 namespace strata::engine {
 

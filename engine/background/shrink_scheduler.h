@@ -14,10 +14,10 @@
 #include "base/long_step.h"
 #include "base/mutex.h"
 #include "engine/backend.h"
-#include "engine/shrink.h"
-#include "engine/store_stats.h"
 #include "engine/background/memtable_flusher.h"
 #include "engine/background/worker.h"
+#include "engine/shrink.h"
+#include "engine/store_stats.h"
 
 namespace strata::engine {
 

@@ -10,10 +10,10 @@
 
 #include "base/status.h"
 #include "engine/backend.h"
-#include "engine/index/time_block.h"
 #include "engine/history/key_words.h"
 #include "engine/history/progress.h"
 #include "engine/history/writer_hash.h"
+#include "engine/index/time_block.h"
 #include "engine/stamp.h"
 
 struct ZSTD_CCtx_s;

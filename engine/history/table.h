@@ -14,8 +14,8 @@
 #include "engine/history/policy.h"
 
 // The row keys of Table::kKept, and the rows other than blocks and progress.
-// See engine/history/format.md. Any thread may call these functions. Their errors
-// are DataLoss, or those of the view.
+// See engine/history/format.md. Any thread may call these functions. Their
+// errors are DataLoss, or those of the view.
 namespace strata::engine::keep {
 
 // The first byte of a row's key.

@@ -5,9 +5,9 @@
 #include <string_view>
 
 #include "base/status.h"
+#include "engine/mapped_view.h"
 #include "engine/read/keyspace.h"
 #include "engine/read/row_place.h"
-#include "engine/mapped_view.h"
 
 namespace strata::engine {
 

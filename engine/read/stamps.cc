@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "engine/index/time_table.h"
 #include "engine/history/journal_reader.h"
 #include "engine/history/state/kept_state.h"
+#include "engine/index/time_table.h"
 #include "engine/read/time_search.h"
 
 namespace strata::engine {

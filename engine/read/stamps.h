@@ -6,11 +6,11 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/history/change_selection.h"
-#include "engine/read/changes.h"
+#include "engine/history/time_bounds.h"
 #include "engine/index/time_block.h"
+#include "engine/read/changes.h"
 #include "engine/read/keyspace.h"
 #include "engine/stamp.h"
-#include "engine/history/time_bounds.h"
 
 // Reading the times and users of revisions, from the memtables and the time
 // table. Any thread. DataLoss if the table is damaged.

@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "base/types.h"
-#include "engine/index/time_block.h"
 #include "engine/history/time_bounds.h"
+#include "engine/index/time_block.h"
 
 namespace strata::engine {
 

@@ -7,11 +7,11 @@
 
 #include "base/crc32c.h"
 #include "base/limits.h"
-#include "engine/index/checksum.h"
 #include "engine/errors.h"
+#include "engine/index/checksum.h"
 #include "engine/key_value.h"
-#include "engine/read/range.h"
 #include "engine/meta.h"
+#include "engine/read/range.h"
 #include "engine/store/lease_table.h"
 
 namespace strata::engine {

@@ -12,6 +12,8 @@
 #include "base/logger.h"
 #include "base/status.h"
 #include "engine/backend.h"
+#include "engine/background/memtable_flusher.h"
+#include "engine/background/worker.h"
 #include "engine/read/keyspace.h"
 #include "engine/requests.h"
 #include "engine/stamp.h"
@@ -22,8 +24,6 @@
 #include "engine/store/restore.h"
 #include "engine/store_options.h"
 #include "engine/store_stats.h"
-#include "engine/background/memtable_flusher.h"
-#include "engine/background/worker.h"
 
 namespace strata::engine {
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "engine/read/changes.h"
 #include "engine/index/key_record.h"
+#include "engine/read/changes.h"
 #include "engine/requests.h"
 #include "engine/store/store.h"
 

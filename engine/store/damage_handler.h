@@ -9,10 +9,10 @@
 #include "base/mutex.h"
 #include "base/status.h"
 #include "engine/backend.h"
+#include "engine/background/worker.h"
 #include "engine/read/keyspace.h"
 #include "engine/store/restore.h"
 #include "engine/store_options.h"
-#include "engine/background/worker.h"
 
 namespace strata::engine {
 

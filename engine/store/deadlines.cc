@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <memory>
 
-#include "engine/read/keyspace.h"
 #include "engine/background/memtable_flusher.h"
+#include "engine/read/keyspace.h"
 
 namespace strata::engine {
 namespace {

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "engine/convertible.h"
-#include "engine/index/run_format.h"
 #include "engine/history/state/kept_state.h"
+#include "engine/index/run_format.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
 

@@ -9,11 +9,11 @@
 
 #include "base/mutex.h"
 #include "base/status.h"
+#include "engine/background/memtable_flusher.h"
+#include "engine/background/worker.h"
 #include "engine/read/keyspace.h"
 #include "engine/store/index_keeper.h"
 #include "engine/store_options.h"
-#include "engine/background/memtable_flusher.h"
-#include "engine/background/worker.h"
 
 namespace strata::engine {
 

@@ -7,14 +7,14 @@
 
 #include "base/logger.h"
 #include "engine/backend.h"
+#include "engine/background/memtable_flusher.h"
+#include "engine/background/worker.h"
+#include "engine/background/write_pacer.h"
 #include "engine/index/layer_merge.h"
 #include "engine/read/keyspace.h"
 #include "engine/store/index_copies.h"
 #include "engine/store/index_files.h"
 #include "engine/store_options.h"
-#include "engine/background/memtable_flusher.h"
-#include "engine/background/worker.h"
-#include "engine/background/write_pacer.h"
 
 namespace strata::engine {
 

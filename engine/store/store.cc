@@ -4,11 +4,11 @@
 
 #include "engine/errors.h"
 #include "engine/history/table.h"
+#include "engine/meta.h"
 #include "engine/read/hash.h"
 #include "engine/read/key_copy.h"
 #include "engine/read/range.h"
 #include "engine/read/read_changes.h"
-#include "engine/meta.h"
 #include "engine/store/backend_image.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/restore.h"

@@ -9,6 +9,12 @@
 #include <vector>
 
 #include "base/histogram.h"
+#include "engine/background/compactor.h"
+#include "engine/background/conversion.h"
+#include "engine/background/scrub.h"
+#include "engine/background/shrink_scheduler.h"
+#include "engine/background/worker.h"
+#include "engine/background/write_pacer.h"
 #include "engine/history/work/kept_history.h"
 #include "engine/read/keyspace.h"
 #include "engine/read/read_changes.h"
@@ -18,12 +24,6 @@
 #include "engine/store/lease_table.h"
 #include "engine/store/open_store.h"
 #include "engine/store/store.h"
-#include "engine/background/compactor.h"
-#include "engine/background/conversion.h"
-#include "engine/background/scrub.h"
-#include "engine/background/shrink_scheduler.h"
-#include "engine/background/worker.h"
-#include "engine/background/write_pacer.h"
 
 namespace strata::engine {
 

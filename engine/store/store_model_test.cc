@@ -12,9 +12,9 @@
 
 #include "base/random.h"
 #include "engine/backends/btree_backend.h"
+#include "engine/backends/forwarding_backend.h"
 #include "engine/backends/leveldb_backend.h"
 #include "engine/backends/mem_backend.h"
-#include "engine/backends/forwarding_backend.h"
 #include "engine/read/stamps.h"
 #include "engine/read/time_search.h"
 #include "engine/store/lease_table.h"

@@ -9,8 +9,8 @@
 #include <thread>
 
 #include "engine/backends/btree_backend.h"
-#include "engine/backends/mem_backend.h"
 #include "engine/backends/forwarding_backend.h"
+#include "engine/backends/mem_backend.h"
 #include "engine/key_value.h"
 #include "engine/store/lease_table.h"
 #include "engine/testing/store_testing.h"

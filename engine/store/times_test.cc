@@ -12,8 +12,8 @@
 #include "base/testing/fake_env.h"
 #include "engine/index/time_block.h"
 #include "engine/key_value.h"
-#include "engine/read/stamps.h"
 #include "engine/meta.h"
+#include "engine/read/stamps.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/testing/disk_bed.h"
 

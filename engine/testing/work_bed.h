@@ -8,11 +8,12 @@
 #include <vector>
 
 #include "base/testing/sim_loop.h"
-#include "engine/backends/mem_backend.h"
 #include "engine/backends/forwarding_backend.h"
+#include "engine/backends/mem_backend.h"
 #include "engine/background/memtable_flusher.h"
 
-// A test bed for the classes of engine/background, in one thread on a virtual clock.
+// A test bed for the classes of engine/background, in one thread on a virtual
+// clock.
 namespace strata::testing {
 
 // An in-memory backend whose results and failures the test sets.

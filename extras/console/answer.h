@@ -6,8 +6,8 @@
 #include <string>
 
 #include "base/status.h"
-#include "rpc/http/handler.h"
 #include "node/node.h"
+#include "rpc/http/handler.h"
 
 // Helpers for the console's routes.
 namespace strata::console {

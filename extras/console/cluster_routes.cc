@@ -97,9 +97,9 @@ Json DescribeLeases(node::Node* node, std::vector<LeaseId> ids) {
 
 std::vector<rpc::HttpRoute> ClusterRoutes(node::Node* node, Loop* worker,
                                           std::function<Peers()> peers) {
-  auto members = [node, peers = std::move(peers)](
-                     const rpc::HttpRequest&, const node::KeptCredentials&,
-                     const rpc::HttpReply& reply) {
+  auto members = [node, peers = std::move(peers)](const rpc::HttpRequest&,
+                                                  const node::KeptCredentials&,
+                                                  const rpc::HttpReply& reply) {
     node->DescribeFollowers(
         [node, peers,
          reply](const std::vector<node::FollowerState>& followers) {

@@ -4,9 +4,9 @@
 #include <vector>
 
 #include "base/loop.h"
+#include "node/node.h"
 #include "rpc/http/handler.h"
 #include "rpc/peer/stats.h"
-#include "node/node.h"
 
 namespace strata::console {
 

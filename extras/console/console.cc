@@ -15,9 +15,9 @@
 #include "extras/console/prefix_route.h"
 #include "extras/console/report_routes.h"
 #include "extras/console/rule_route.h"
+#include "node/auth/auth.h"
 #include "rpc/http/access.h"
 #include "rpc/http/text.h"
-#include "node/auth/auth.h"
 
 namespace strata::console {
 namespace {

@@ -5,10 +5,10 @@
 
 #include "base/loop.h"
 #include "extras/console/recorder.h"
+#include "node/node.h"
 #include "rpc/http/client.h"
 #include "rpc/http/handler.h"
 #include "rpc/peer/stats.h"
-#include "node/node.h"
 
 namespace strata::console {
 

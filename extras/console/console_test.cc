@@ -11,9 +11,9 @@
 #include "extras/console/key_level.h"
 #include "extras/console/key_search.h"
 #include "extras/console/report_routes.h"
+#include "node/limits/load/budget.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/testing/member_testing.h"
-#include "node/limits/load/budget.h"
 
 namespace strata::console {
 namespace {

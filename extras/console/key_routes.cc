@@ -27,11 +27,11 @@
 #include "extras/console/key_level.h"
 #include "extras/console/key_search.h"
 #include "extras/readable/object_key.h"
+#include "node/limits/load/budget.h"
+#include "node/limits/load/read_pool.h"
 #include "rpc/api/local_copy.h"
 #include "rpc/gateway/codes.h"
 #include "rpc/http/text.h"
-#include "node/limits/load/budget.h"
-#include "node/limits/load/read_pool.h"
 
 namespace strata::console {
 namespace {
@@ -356,8 +356,7 @@ class KeyExchange : public rpc::HttpHandler,
   // The decoder's reservation of memory ends when this returns. The response is
   // still accounted for, because the HTTP transport then counts it against the
   // clients' memory budget.
-  rpc::HttpResponse Serve(
-      const StatusOr<node::KeptCredentials>& caller) const {
+  rpc::HttpResponse Serve(const StatusOr<node::KeptCredentials>& caller) const {
     Decoder decoder(request_.account);
     const StatusOr<Json> answer =
         caller.ok()
@@ -380,8 +379,7 @@ class KeyExchange : public rpc::HttpHandler,
   std::atomic<bool> gone_ = false;
 };
 
-rpc::HttpRoute Route(std::string path, Understand understand,
-                     node::Node* node,
+rpc::HttpRoute Route(std::string path, Understand understand, node::Node* node,
                      const std::shared_ptr<node::ReadPool>& pool) {
   return {std::move(path), kMaxKeyBodyBytes,
           [=](rpc::HttpRequest request, std::shared_ptr<rpc::HttpSink> sink) {

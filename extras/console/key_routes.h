@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "base/loop.h"
-#include "rpc/http/handler.h"
 #include "node/node.h"
+#include "rpc/http/handler.h"
 
 namespace strata::console {
 

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "base/posix/process_stats.h"
-#include "rpc/monitor/peer_metrics.h"
 #include "node/quota_room.h"
 #include "node/stats/request_times.h"
+#include "rpc/monitor/peer_metrics.h"
 
 namespace strata::console {
 namespace {

@@ -10,9 +10,9 @@
 #include "base/histogram.h"
 #include "base/loop.h"
 #include "extras/console/answer.h"
+#include "node/node.h"
 #include "rpc/monitor/call_stats.h"
 #include "rpc/peer/stats.h"
-#include "node/node.h"
 
 namespace strata::console {
 

@@ -4,8 +4,8 @@
 
 #include "base/base64.h"
 #include "extras/console/answer.h"
-#include "rpc/gateway/codes.h"
 #include "node/limits/tenants/tenants.h"
+#include "rpc/gateway/codes.h"
 
 namespace strata::console {
 namespace {

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "rpc/http/handler.h"
 #include "node/node.h"
+#include "rpc/http/handler.h"
 
 namespace strata::console {
 

@@ -8,10 +8,10 @@
 #include "extras/console/answer.h"
 #include "extras/console/plots.h"
 #include "extras/console/timeline.h"
-#include "rpc/http/text.h"
 #include "node/limits/callers/ledger.h"
 #include "node/quota_room.h"
 #include "node/stats/status_extension.h"
+#include "rpc/http/text.h"
 #include "strata/version.h"
 
 namespace strata::console {
@@ -112,8 +112,7 @@ void Recorder::ObserveRejoin() {
     const Duration age(options_.loop->WallNow() - event.wall_time);
     timeline_->Add(
         options_.loop->Now() - age, "step", options_.node->member_id(),
-        std::string(
-            node::rejoin::kStepNames[static_cast<size_t>(event.step)]));
+        std::string(node::rejoin::kStepNames[static_cast<size_t>(event.step)]));
   }
 }
 

@@ -8,13 +8,13 @@
 
 #include "base/long_step.h"
 #include "base/loop.h"
+#include "node/cluster/rejoin/progress.h"
+#include "node/common/tasks.h"
+#include "node/node.h"
+#include "node/stats/archive_stats.h"
 #include "rpc/http/handler.h"
 #include "rpc/monitor/call_stats.h"
 #include "rpc/peer/stats.h"
-#include "node/node.h"
-#include "node/cluster/rejoin/progress.h"
-#include "node/stats/archive_stats.h"
-#include "node/common/tasks.h"
 
 namespace strata::console {
 

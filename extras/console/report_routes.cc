@@ -172,8 +172,8 @@ rpc::HttpRoute ReportRoute(const std::string& prefix, const ReportPath& path,
                            const std::shared_ptr<Forwarder>& forwarder) {
   return RoleRoute(
       prefix + path.path, role, node,
-      [=](const rpc::HttpRequest& request,
-          const node::KeptCredentials& caller, const rpc::HttpReply& reply) {
+      [=](const rpc::HttpRequest& request, const node::KeptCredentials& caller,
+          const rpc::HttpReply& reply) {
         const auto query = ParseReportQuery(request, node->member_id());
         if (!query.ok()) {
           reply(rpc::TextError(400, query.status().message()));

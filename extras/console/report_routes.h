@@ -3,9 +3,9 @@
 #include <vector>
 
 #include "extras/console/recorder.h"
+#include "node/node.h"
 #include "rpc/http/client.h"
 #include "rpc/http/handler.h"
-#include "node/node.h"
 
 // The reports of any member's Recorder, through any member:
 //

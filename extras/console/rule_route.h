@@ -1,8 +1,8 @@
 #pragma once
 
 #include "base/loop.h"
-#include "rpc/http/handler.h"
 #include "node/node.h"
+#include "rpc/http/handler.h"
 
 namespace strata::console {
 

@@ -6,8 +6,8 @@
 
 #include "base/logger.h"
 #include "engine/backends/btree_backend.h"
-#include "engine/history/progress.h"
 #include "engine/history/keep_requests.h"
+#include "engine/history/progress.h"
 #include "engine/meta.h"
 
 namespace strata::utl {

@@ -9,10 +9,10 @@
 
 #include "base/env.h"
 #include "base/status.h"
-#include "extras/imports/history_lines.h"
 #include "engine/history/losses.h"
 #include "engine/stamp.h"
 #include "engine/store/scratch_store.h"
+#include "extras/imports/history_lines.h"
 
 namespace strata::utl {
 

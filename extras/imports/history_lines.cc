@@ -4,15 +4,15 @@
 #include <functional>
 #include <utility>
 
+#include "base/cli/point_in_time.h"
+#include "base/cli/strings.h"
 #include "base/local_zone.h"
 #include "base/numbers.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "base/time_text.h"
-#include "base/cli/point_in_time.h"
-#include "base/cli/strings.h"
-#include "extras/imports/rule_list.h"
 #include "engine/stamp.h"
+#include "extras/imports/rule_list.h"
 
 namespace strata::utl {
 namespace {

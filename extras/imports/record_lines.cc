@@ -1,14 +1,14 @@
 #include "extras/imports/record_lines.h"
 
-#include <nlohmann/json.hpp>
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "base/base64.h"
-#include "base/strings.h"
-#include "base/text.h"
 #include "base/cli/point_in_time.h"
 #include "base/cli/strings.h"
+#include "base/strings.h"
+#include "base/text.h"
 #include "engine/stamp.h"
 
 namespace strata::utl {
@@ -162,7 +162,8 @@ StatusOr<std::optional<std::string>> RecordReader::WholeRow() const {
     ASSIGN_OR_RETURN(const auto text, values_.DecodeMember(file_, field.text));
     object[field.name] = text ? Json(*text) : Json();
   }
-  return std::optional(object.dump(-1, ' ', false, Json::error_handler_t::replace));
+  return std::optional(
+      object.dump(-1, ' ', false, Json::error_handler_t::replace));
 }
 
 // In CSV, databases write "" for an empty string and nothing for null. Most

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "base/status.h"
-#include "extras/imports/row_reader.h"
 #include "extras/imports/field_decoder.h"
+#include "extras/imports/row_reader.h"
 #include "strata/types.h"
 
 // The records of db export and db import, as text:

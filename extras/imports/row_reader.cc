@@ -5,11 +5,11 @@
 #include <optional>
 #include <set>
 
+#include "base/cli/encoding.h"
+#include "base/cli/strings.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "base/cli/encoding.h"
-#include "base/cli/strings.h"
 
 namespace strata::text {
 namespace {

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "base/status.h"
-#include "library/db/undo/key_planner.h"
 #include "engine/key_bounds.h"
 #include "extras/readable/object_selector.h"
+#include "library/db/undo/key_planner.h"
 
 // Finds the keys of objects. They are sorted by kind, so a namespace is one
 // range in each kind.

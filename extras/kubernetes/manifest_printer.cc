@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "base/cli/strings.h"
 #include "base/text.h"
 #include "extras/kubernetes/object.h"
-#include "base/cli/strings.h"
 #include "extras/readable/manifest.h"
 
 namespace strata::kubernetes {

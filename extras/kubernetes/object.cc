@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "base/strings.h"
 #include "base/cli/strings.h"
+#include "base/strings.h"
 #include "extras/readable/intent.h"
 #include "extras/readable/object_selector.h"
 

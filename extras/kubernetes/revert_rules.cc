@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <set>
 
+#include "base/cli/strings.h"
 #include "extras/kubernetes/object_planner.h"
 #include "extras/kubernetes/write_order.h"
-#include "base/cli/strings.h"
 #include "extras/readable/intent.h"
 
 namespace strata::kubernetes {

@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "rpc/channel/channel.h"
 #include "rpc/api/stream.h"
+#include "rpc/channel/channel.h"
 
 namespace strata::proxy {
 

@@ -6,8 +6,8 @@
 #include "base/env.h"
 #include "base/logger.h"
 #include "base/status.h"
-#include "rpc/discovery/dns.h"
 #include "extras/proxy/endpoint_picker.h"
+#include "rpc/discovery/dns.h"
 
 namespace strata::proxy {
 

@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "base/strings.h"
-#include "rpc/channel/refusals.h"
 #include "node/proto/rpc.pb.h"
+#include "rpc/channel/refusals.h"
 
 namespace strata::proxy {
 

@@ -4,8 +4,6 @@
 
 #include "base/limits.h"
 #include "base/posix/cpu_quota.h"
-#include "rpc/channel/channel.h"
-#include "rpc/channel/waiter.h"
 #include "extras/proxy/cluster/cache_layer.h"
 #include "extras/proxy/cluster/call_settings.h"
 #include "extras/proxy/cluster/callers.h"
@@ -18,6 +16,8 @@
 #include "extras/proxy/passing.h"
 #include "extras/proxy/watch/watch_proxy.h"
 #include "node/proto/rpc.pb.h"
+#include "rpc/channel/channel.h"
+#include "rpc/channel/waiter.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/grpc/grpc_server.h"
 #include "rpc/http/access.h"

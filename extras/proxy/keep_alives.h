@@ -4,10 +4,10 @@
 #include <memory>
 #include <string>
 
-#include "rpc/channel/channel.h"
-#include "rpc/channel/renewals.h"
 #include "extras/proxy/cluster/callers.h"
 #include "rpc/api/stream.h"
+#include "rpc/channel/channel.h"
+#include "rpc/channel/renewals.h"
 
 namespace strata::proxy {
 

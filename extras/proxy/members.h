@@ -6,9 +6,9 @@
 
 #include "base/lifetime.h"
 #include "base/logger.h"
+#include "rpc/api/stream.h"
 #include "rpc/channel/channel.h"
 #include "rpc/channel/renewals.h"
-#include "rpc/api/stream.h"
 
 // The member list that clients get names the proxies, so that clients that sync
 // their endpoints keep using them. Proxies register under --resolver-prefix, in

@@ -4,8 +4,8 @@
 #include <string_view>
 #include <vector>
 
-#include "rpc/channel/channel.h"
 #include "rpc/api/stream.h"
+#include "rpc/channel/channel.h"
 
 namespace strata::proxy {
 

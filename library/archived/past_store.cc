@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "library/embedded/store_reads.h"
-#include "library/embedded/views.h"
-#include "library/db/timed_view.h"
 #include "engine/history/history_gap.h"
 #include "engine/history/read/past_range.h"
 #include "engine/history/read/past_reader.h"
 #include "engine/history/read/skips.h"
+#include "library/db/timed_view.h"
+#include "library/embedded/store_reads.h"
+#include "library/embedded/views.h"
 
 namespace strata::archived {
 

@@ -4,10 +4,10 @@
 #include <string_view>
 #include <vector>
 
-#include "extras/archive/restore/purges.h"
 #include "base/status.h"
-#include "library/archived/replays.h"
 #include "engine/key_bounds.h"
+#include "extras/archive/restore/purges.h"
+#include "library/archived/replays.h"
 #include "strata/db.h"
 
 namespace strata::archived {

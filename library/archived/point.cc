@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "engine/stamp.h"
 #include "library/archived/archive_db.h"
 #include "library/archived/replays.h"
-#include "engine/stamp.h"
 
 namespace strata::archived {
 namespace {

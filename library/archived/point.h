@@ -4,8 +4,8 @@
 #include <memory>
 #include <string>
 
-#include "extras/archive/restore/plan.h"
 #include "base/status.h"
+#include "extras/archive/restore/plan.h"
 #include "library/archived/options.h"
 #include "strata/db.h"
 

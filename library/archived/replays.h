@@ -5,13 +5,13 @@
 #include <set>
 #include <string>
 
+#include "base/loop.h"
+#include "base/status.h"
 #include "extras/archive/format/catalog.h"
 #include "extras/archive/restore/open.h"
 #include "extras/archive/restore/plan.h"
 #include "extras/archive/restore/purges.h"
 #include "extras/archive/restore/scratch_store.h"
-#include "base/loop.h"
-#include "base/status.h"
 #include "library/archived/options.h"
 
 namespace strata::archived {

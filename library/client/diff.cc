@@ -6,13 +6,13 @@
 #include <utility>
 #include <vector>
 
-#include "rpc/channel/codec.h"
+#include "engine/key_bounds.h"
 #include "library/client/deadlines.h"
 #include "library/client/keep.h"
 #include "library/db/diff.h"
 #include "library/db/keep.h"
-#include "engine/key_bounds.h"
 #include "rpc/api/diff_call.h"
+#include "rpc/channel/codec.h"
 #include "strata/sources.h"
 
 namespace strata::client {

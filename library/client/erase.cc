@@ -10,8 +10,8 @@
 #include "base/bytes.h"
 #include "base/host/reply.h"
 #include "base/wire.h"
-#include "rpc/channel/codec.h"
 #include "rpc/api/erase_call.h"
+#include "rpc/channel/codec.h"
 
 namespace strata::client {
 namespace {

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "rpc/channel/channel.h"
 #include "library/db/guard/guarded_db.h"
+#include "rpc/channel/channel.h"
 
 namespace strata::client {
 namespace {

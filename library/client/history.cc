@@ -6,11 +6,11 @@
 #include <string>
 #include <utility>
 
-#include "library/client/keep.h"
-#include "rpc/channel/watches.h"
-#include "library/db/changes.h"
 #include "engine/key_bounds.h"
+#include "library/client/keep.h"
+#include "library/db/changes.h"
 #include "rpc/api/history_call.h"
+#include "rpc/channel/watches.h"
 #include "strata/sources.h"
 
 namespace strata::client {

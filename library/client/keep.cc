@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "base/wire.h"
-#include "rpc/channel/codec.h"
 #include "engine/history/history_gap.h"
 #include "engine/history/keep_requests.h"
 #include "rpc/api/history_call.h"
+#include "rpc/channel/codec.h"
 
 namespace strata::client {
 

@@ -10,10 +10,10 @@
 
 #include "base/etcd_errors.h"
 #include "base/testing/sim_loop.h"
-#include "rpc/channel/renewals.h"
 #include "library/client/watcher.h"
-#include "rpc/channel/watches.h"
 #include "node/proto/rpc.pb.h"
+#include "rpc/channel/renewals.h"
+#include "rpc/channel/watches.h"
 
 // Tests watches and lease renewals against a scripted member.
 namespace strata::client {

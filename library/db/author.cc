@@ -4,8 +4,8 @@
 #include <type_traits>
 
 #include "base/status.h"
-#include "library/db/forwarding_db.h"
 #include "engine/stamp.h"
+#include "library/db/forwarding_db.h"
 
 namespace strata {
 namespace {

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "engine/history/change_selection.h"
 #include "engine/errors.h"
+#include "engine/history/change_selection.h"
 #include "engine/key_bounds.h"
 #include "strata/changes.h"
 #include "strata/sources.h"

@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "base/shortage.h"
+#include "engine/key_value.h"
 #include "library/db/gaps.h"
 #include "library/db/keep.h"
 #include "library/db/reads.h"
-#include "engine/key_value.h"
 #include "strata/db.h"
 #include "strata/sources.h"
 

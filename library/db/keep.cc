@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
-#include "library/db/reads.h"
 #include "engine/key_bounds.h"
+#include "library/db/reads.h"
 
 namespace strata {
 namespace {

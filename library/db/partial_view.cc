@@ -7,13 +7,13 @@
 #include <vector>
 
 #include "base/shortage.h"
+#include "engine/history/sort_order.h"
+#include "engine/key_value.h"
 #include "library/db/changes.h"
 #include "library/db/gaps.h"
 #include "library/db/key_intervals.h"
 #include "library/db/reads.h"
 #include "library/db/timed_view.h"
-#include "engine/key_value.h"
-#include "engine/history/sort_order.h"
 #include "strata/sources.h"
 
 namespace strata {

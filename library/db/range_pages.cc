@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "base/status.h"
-#include "library/db/key_intervals.h"
 #include "engine/key_bounds.h"
 #include "engine/key_value.h"
+#include "library/db/key_intervals.h"
 #include "strata/iterator.h"
 #include "strata/sources.h"
 

@@ -6,9 +6,9 @@
 
 #include "base/etcd_errors.h"
 #include "base/shortage.h"
-#include "library/db/timed_view.h"
 #include "engine/key_bounds.h"
 #include "engine/key_value.h"
+#include "library/db/timed_view.h"
 #include "strata/sources.h"
 
 // Db's default reads, and ReadView.

@@ -2,8 +2,8 @@
 
 #include "base/shortage.h"
 #include "base/status.h"
-#include "library/db/batch_txn.h"
 #include "engine/store/txn_writes.h"
+#include "library/db/batch_txn.h"
 #include "strata/db.h"
 
 // Db's default writes.

@@ -13,8 +13,8 @@
 #include "base/loop/combining_loop.h"
 #include "library/embedded/history_sizes.h"
 #include "library/embedded/revision_times.h"
-#include "node/proto/raft_internal.pb.h"
 #include "node/node.h"
+#include "node/proto/raft_internal.pb.h"
 #include "node/state/history_age.h"
 #include "strata/db.h"
 

@@ -88,18 +88,14 @@ std::vector<std::function<Status()>> AllCalls(Db* db, const std::string& file) {
   return {
       [=] { return db->Put("a", "b").status(); },
       [=] { return db->Get("a").status(); },
-      [=] {
-        return db->Range({.range = {"0", "z"}}).status();
-      },
+      [=] { return db->Range({.range = {"0", "z"}}).status(); },
       [=] { return db->Delete("a").status(); },
       [=] { return db->Txn({}).status(); },
       [=] { return db->GrantLease(100, lease).status(); },
       [=] { return db->KeepLeaseAlive(lease).status(); },
       [=] { return db->GetLease(lease).status(); },
       [=] { return db->RevokeLease(lease); },
-      [=] {
-        return db->Watch({.range = {"0", "z"}}).status();
-      },
+      [=] { return db->Watch({.range = {"0", "z"}}).status(); },
       [=] { return db->Compact(db->revision()); },
       [=] { return db->Snapshot(file); },
       [=] { return db->Shrink().status(); },

@@ -98,7 +98,7 @@ TEST_F(DbCompressionTest, TheQuotaCountsPlainBytes) {
 TEST_F(DbCompressionTest, InvalidOptionsAreRefused) {
   for (DbOptions options : {DbOptions{.compression = Compression{2}},
                             DbOptions{.backend = BackendKind::kLevelDb,
-                            .compression = Compression::kZstd}}) {
+                                      .compression = Compression::kZstd}}) {
     options.env = &env_;
     EXPECT_EQ(Db::Open("/store", options).status().code(),
               Code::kInvalidArgument);

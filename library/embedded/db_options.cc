@@ -250,7 +250,7 @@ Status CheckExistence(Env* env, const node::NodeOptions& node,
 }
 
 StatusOr<node::NodeOptions> ToNodeOptions(const std::string& directory,
-                                            const DbOptions& options) {
+                                          const DbOptions& options) {
   if (!options.in_memory && (directory.empty() || directory.contains('\0'))) {
     return InvalidArgumentError(
         "the store's directory is empty or has a NUL character");

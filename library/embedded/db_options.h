@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "node/directory/data_dir.h"
 #include "node/common/options.h"
+#include "node/directory/data_dir.h"
 #include "strata/db.h"
 
 namespace strata::embed {
@@ -16,7 +16,7 @@ DbOptions WithDefaultLimits(DbOptions options);
 // The options of the node behind an embedded store. InvalidArgument, naming the
 // field, for a value with which the store could not work.
 StatusOr<node::NodeOptions> ToNodeOptions(const std::string& directory,
-                                            const DbOptions& options);
+                                          const DbOptions& options);
 
 // Keeps only as much of the log as the next open needs. For a node whose log no
 // other member catches up from.

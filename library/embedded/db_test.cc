@@ -1,3 +1,5 @@
+#include "strata/db.h"
+
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -7,7 +9,6 @@
 #include "engine/backends/btree_backend.h"
 #include "node/proto/auth.pb.h"
 #include "snapshot/db_snapshot.h"
-#include "strata/db.h"
 
 namespace strata::embed {
 namespace {

@@ -8,8 +8,8 @@
 #include "base/host/threads.h"
 #include "base/loop/timer_queue.h"
 #include "library/embedded/db_options.h"
-#include "node/directory/data_dir.h"
 #include "node/common/layout.h"
+#include "node/directory/data_dir.h"
 
 namespace strata::embed {
 namespace {

@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
+#include "engine/history/read/past_range.h"
 #include "library/db/changes.h"
 #include "library/embedded/store_reads.h"
 #include "library/embedded/stored_diff.h"
-#include "engine/history/read/past_range.h"
 #include "node/directory/read_only_store.h"
 #include "strata/sources.h"
 

@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "base/status.h"
+#include "engine/store/store.h"
 #include "library/embedded/call_gate.h"
 #include "library/embedded/read_only_watch.h"
 #include "library/embedded/views.h"
-#include "engine/store/store.h"
 #include "strata/db.h"
 
 namespace strata::embed {

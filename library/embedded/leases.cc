@@ -2,10 +2,10 @@
 #include <chrono>
 #include <utility>
 
-#include "library/db/author.h"
-#include "library/embedded/node_db.h"
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
+#include "library/db/author.h"
+#include "library/embedded/node_db.h"
 
 namespace strata::embed {
 

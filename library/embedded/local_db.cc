@@ -9,8 +9,8 @@
 #include "base/posix/stderr_logger.h"
 #include "base/random.h"
 #include "library/embedded/db_options.h"
-#include "node/directory/data_dir.h"
 #include "node/common/layout.h"
+#include "node/directory/data_dir.h"
 #include "node/replication/lost_log.h"
 #include "strata/replication.h"
 
@@ -39,8 +39,7 @@ Status CheckStoreIsNotLost(archive::Service* archive,
 }  // namespace
 
 Status LocalDb::Start(const std::string& directory, node::ApplyHook* hook) {
-  ASSIGN_OR_RETURN(node::NodeOptions node,
-                   ToNodeOptions(directory, options()));
+  ASSIGN_OR_RETURN(node::NodeOptions node, ToNodeOptions(directory, options()));
   if (options().replication == nullptr) KeepLogShort(&node);
   node.enforce_limits = false;  // a Db could not lift them
   if (options().in_memory) memory_env_ = NewMemoryEnv();
@@ -77,8 +76,7 @@ Status LocalDb::Start(const std::string& directory, node::ApplyHook* hook) {
       .observer = threads_->archive == nullptr ? nullptr
                                                : threads_->archive->observer(),
       .apply_hook = hook};
-  StatusOr<std::unique_ptr<node::Node>> opened =
-      node::Node::Open(node, world);
+  StatusOr<std::unique_ptr<node::Node>> opened = node::Node::Open(node, world);
   if (!opened.ok()) {
     return HintIfClusterDirectory(
         opened.status(),
@@ -97,9 +95,9 @@ Status LocalDb::Start(const std::string& directory, node::ApplyHook* hook) {
           .replicated = options().replication != nullptr,
           .archive = threads_->archive.get()});
   if (options().in_memory || options().replication) return Status::Ok();
-  sessions_.emplace(
-      env, node::layout::InMember(directory, node::layout::kSessions),
-      own_node_.get(), &threads_->node);
+  sessions_.emplace(env,
+                    node::layout::InMember(directory, node::layout::kSessions),
+                    own_node_.get(), &threads_->node);
   if (hook == nullptr) AgeLocks();
   return Status::Ok();
 }

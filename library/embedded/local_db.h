@@ -6,10 +6,10 @@
 #include <string>
 #include <utility>
 
-#include "extras/archive/writer/service.h"
 #include "base/loop/combining_loop.h"
 #include "base/loop/lazy_loop.h"
 #include "base/mutex.h"
+#include "extras/archive/writer/service.h"
 #include "library/embedded/db_options.h"
 #include "library/embedded/node_db.h"
 #include "library/embedded/session_times.h"

@@ -22,9 +22,9 @@
 #include "library/embedded/store_quota.h"
 #include "library/embedded/watch_reader.h"
 #include "library/embedded/write_gate.h"
-#include "node/proto/raft_internal.pb.h"
 #include "node/common/errors.h"
 #include "node/node.h"
+#include "node/proto/raft_internal.pb.h"
 #include "strata/db.h"
 
 namespace strata::archive {
@@ -164,9 +164,8 @@ class NodeDb : public StoreDb<NodeDb> {
   std::optional<StatusOr<node::PlainWrite::Result>> WriteNow(
       const node::PlainWrite& write, std::optional<bool> sync = std::nullopt);
   // Checks the quota and proposes.
-  StatusOr<node::ApplyResult> Write(
-      etcdserverpb::InternalRaftRequest* request,
-      std::optional<bool> sync = std::nullopt);
+  StatusOr<node::ApplyResult> Write(etcdserverpb::InternalRaftRequest* request,
+                                    std::optional<bool> sync = std::nullopt);
   Status CheckQuota(const etcdserverpb::InternalRaftRequest& request,
                     bool etcd_quota = false);
   // Compacts as the retention allows, and waits, while `missing` returns bytes.

@@ -2,12 +2,12 @@
 
 #include <utility>
 
+#include "library/db/guard/guarded_db.h"
+#include "library/db/txn/view_reads.h"
 #include "library/embedded/directory.h"
 #include "library/embedded/local_db.h"
 #include "library/embedded/open_shared.h"
 #include "library/embedded/read_only_db.h"
-#include "library/db/guard/guarded_db.h"
-#include "library/db/txn/view_reads.h"
 #include "node/above_store.h"
 
 namespace strata::embed {

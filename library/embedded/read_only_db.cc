@@ -15,14 +15,6 @@
 #include "base/loop/lazy_loop.h"
 #include "base/mutex.h"
 #include "base/posix/stderr_logger.h"
-#include "library/embedded/db_options.h"
-#include "library/embedded/open.h"
-#include "library/embedded/own_result.h"
-#include "library/embedded/read_only_watch.h"
-#include "library/embedded/store_db.h"
-#include "library/embedded/store_reads.h"
-#include "library/db/timed_view.h"
-#include "library/db/txn_shape.h"
 #include "engine/errors.h"
 #include "engine/key_bounds.h"
 #include "engine/residence.h"
@@ -30,8 +22,16 @@
 #include "engine/store/deadlines.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/txn_writes.h"
-#include "node/directory/read_only_store.h"
+#include "library/db/timed_view.h"
+#include "library/db/txn_shape.h"
+#include "library/embedded/db_options.h"
+#include "library/embedded/open.h"
+#include "library/embedded/own_result.h"
+#include "library/embedded/read_only_watch.h"
+#include "library/embedded/store_db.h"
+#include "library/embedded/store_reads.h"
 #include "node/common/errors.h"
+#include "node/directory/read_only_store.h"
 #include "node/limits/load/txn_reads.h"
 #include "node/state/convert.h"
 #include "node/state/count_guard.h"
@@ -224,7 +224,7 @@ StatusOr<TxnResult> ReadOnlyDb::Txn(const TxnRequest& request) {
   RETURN_IF_ERROR(node::CheckTxn(checked, max_txn_ops_));
   if (node::IsProbe(checked)) {  // the writer's limit is unknown
     return node::AnswerProbe(checked, max_txn_ops_,
-                               DbOptions::kDefaultRequestBytes, nullptr);
+                             DbOptions::kDefaultRequestBytes, nullptr);
   }
   return ReadKeyless([&](HeldStore store) {
     return MayHide(store, Revision()) ? ReadTxn(*store, checked, WallNow())
@@ -309,11 +309,11 @@ StatusOr<std::unique_ptr<Db>> OpenDirectory(const std::string& directory,
   ASSIGN_OR_RETURN(const auto node, ToNodeOptions(directory, options));
   auto db = std::make_unique<ReadOnlyDb>(
       node::ReadOnlyOptions{.data_dir = node.data_dir,
-                              .wal_dir = wal_dir,
-                              .level = options.level,
-                              .env = options.env,
-                              .logger = options.logger,
-                              .clock = NewLazyLoop("strata-clock")},
+                            .wal_dir = wal_dir,
+                            .level = options.level,
+                            .env = options.env,
+                            .logger = options.logger,
+                            .clock = NewLazyLoop("strata-clock")},
       options.max_txn_ops, std::make_shared<CurrentStore>(), overdue);
   RETURN_IF_ERROR(db->Refresh());
   PreloadFiles(options.env, node::DataPaths(node),
@@ -339,7 +339,7 @@ StatusOr<TxnResult> ReadTxn(const engine::Store& store,
                             const etcdserverpb::TxnRequest& request,
                             std::optional<Timestamp> hide_until) {
   node::TxnReads reads(store, node::FromProto(request),
-                         node::TxnReads::Purpose::kReadOnly, hide_until);
+                       node::TxnReads::Purpose::kReadOnly, hide_until);
   RETURN_IF_ERROR(reads.Step(SIZE_MAX).status());
   TxnResult result = reads.Take();
   OwnBytes(&result);

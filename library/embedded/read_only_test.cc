@@ -17,9 +17,9 @@
 #include "base/testing/fake_env.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/store/pinned_reader.h"
-#include "node/proto/raft_internal.pb.h"
 #include "node/directory/first_log.h"
 #include "node/directory/read_only_store.h"
+#include "node/proto/raft_internal.pb.h"
 #include "strata/db.h"
 #include "wal/wal.h"
 
@@ -392,12 +392,11 @@ TEST_F(ReadOnlyTest, AScanOfKeysKeepsNoValues) {
   Overwrite('a');
   Put("large", std::string(200'000, 'v'));
   Flush();
-  const auto state =
-      node::ReadOnlyStore::Open({.data_dir = "/d",
-                                   .env = &env_,
-                                   .logger = Logger::Null(),
-                                   .clock = NewLazyLoop("clock")})
-          .value();
+  const auto state = node::ReadOnlyStore::Open({.data_dir = "/d",
+                                                .env = &env_,
+                                                .logger = Logger::Null(),
+                                                .clock = NewLazyLoop("clock")})
+                         .value();
   const auto reader = state->store().Pin();
   const auto scan =
       reader->Scan({.range = {"k", "m"}, .keys_only = true}, std::nullopt);
@@ -418,9 +417,9 @@ class CompressedScanTest : public ReadOnlyTest {
     StartWriter();
     Overwrite('a');
     return node::ReadOnlyStore::Open({.data_dir = "/d",
-                                        .env = &env_,
-                                        .logger = Logger::Null(),
-                                        .clock = NewLazyLoop("clock")})
+                                      .env = &env_,
+                                      .logger = Logger::Null(),
+                                      .clock = NewLazyLoop("clock")})
         .value();
   }
 };
@@ -517,10 +516,10 @@ class ReadOnlyMemberTest : public ReadOnlyTest {
                .value();
     database_ = OpenFile(kDatabase);
     ASSERT_EQ(database_->LockAllowingReaders(), Status::Ok());
-    const node::FirstLog first = node::MakeFirstLog(
-        {{.id = MemberId(1), .peer_urls = {"http://a:1"}},
-         {.id = MemberId(2), .peer_urls = {"http://b:1"}},
-         {.id = MemberId(3), .peer_urls = {"http://c:1"}}});
+    const node::FirstLog first =
+        node::MakeFirstLog({{.id = MemberId(1), .peer_urls = {"http://a:1"}},
+                            {.id = MemberId(2), .peer_urls = {"http://b:1"}},
+                            {.id = MemberId(3), .peer_urls = {"http://c:1"}}});
     wal_->Append(first.entries, first.hard_state);
   }
 

@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "base/loop/timer_queue.h"
-#include "library/embedded/watch_reader.h"
 #include "engine/errors.h"
 #include "engine/store/change_reader.h"
 #include "engine/watch/event.h"
 #include "engine/watch/watch_hub.h"
+#include "library/embedded/watch_reader.h"
 
 namespace strata::embed {
 

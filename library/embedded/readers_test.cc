@@ -118,10 +118,7 @@ TEST_P(ReadersTest, TheyShareNoMutex) {
 
   const std::map<std::string, std::function<Status()>> reads = {
       {"get", [&] { return db_->Get("11").status(); }},
-      {"range",
-       [&] {
-         return db_->Range({.range = {"1", "2"}}).status();
-       }},
+      {"range", [&] { return db_->Range({.range = {"1", "2"}}).status(); }},
       {"view", [&] { return CheckView(db_->NewView().value()); }},
       {"kept view", [&] { return CheckView(db_->NewView(kept).value()); }},
       {"view at a time",

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "base/random.h"
-#include "library/embedded/testing/repair_losses.h"
 #include "engine/history/table.h"
 #include "engine/store/deadline_rows.h"
+#include "library/embedded/testing/repair_losses.h"
 
 namespace strata {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <gtest/gtest.h>
 
-#include "library/embedded/testing/repair_model.h"
 #include "engine/btree/zstd/dictionary_files.h"
 #include "engine/store/lease_table.h"
+#include "library/embedded/testing/repair_model.h"
 #include "tests/harness/eventually.h"
 
 namespace strata::repair_model {

@@ -7,18 +7,18 @@
 #include <utility>
 #include <vector>
 
-#include "extras/archive/restore/plan.h"
-#include "extras/archive/restore/restore.h"
-#include "extras/archive/writer/service.h"
 #include "base/host/threads.h"
 #include "base/loop/lazy_loop.h"
 #include "base/posix/owner.h"
 #include "base/posix/stderr_logger.h"
-#include "library/embedded/db_options.h"
-#include "library/embedded/directory.h"
 #include "engine/btree/pinned_backend.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
+#include "extras/archive/restore/plan.h"
+#include "extras/archive/restore/restore.h"
+#include "extras/archive/writer/service.h"
+#include "library/embedded/db_options.h"
+#include "library/embedded/directory.h"
 #include "node/directory/restore.h"
 #include "snapshot/db_snapshot.h"
 

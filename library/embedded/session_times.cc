@@ -3,8 +3,8 @@
 #include <chrono>
 #include <vector>
 
-#include "library/db/session_lease.h"
 #include "engine/store/lease_table.h"
+#include "library/db/session_lease.h"
 
 namespace strata::embed {
 

@@ -16,8 +16,7 @@ namespace strata::embed {
 // renewal. A session without a time gets its full TTL, once. Thread-safe.
 class SessionTimes {
  public:
-  SessionTimes(Env* env, std::string path, node::Node* node,
-               const Loop* clock)
+  SessionTimes(Env* env, std::string path, node::Node* node, const Loop* clock)
       : env_(env), path_(std::move(path)), node_(node), clock_(clock) {}
 
   // Also call it for a grant. Ignores ordinary leases.

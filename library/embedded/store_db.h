@@ -9,14 +9,14 @@
 #include <vector>
 
 #include "base/status.h"
+#include "engine/errors.h"
+#include "engine/history/state/kept_state.h"
 #include "library/db/changes.h"
 #include "library/embedded/call_gate.h"
 #include "library/embedded/held_store.h"
 #include "library/embedded/own_result.h"
 #include "library/embedded/store_reads.h"
 #include "library/embedded/views.h"
-#include "engine/errors.h"
-#include "engine/history/state/kept_state.h"
 #include "node/expirer.h"
 #include "strata/db.h"
 

@@ -8,9 +8,9 @@
 #include "engine/history/state/kept_state.h"
 #include "engine/read/keyspace.h"
 #include "engine/store/pinned_reader.h"
-#include "node/quota_room.h"
 #include "node/limits/tenants/history_sample.h"
 #include "node/limits/tenants/usage.h"
+#include "node/quota_room.h"
 
 namespace strata::embed {
 namespace {
@@ -72,8 +72,7 @@ FirstRecords MeasureFirstRecords(const engine::Store& store) {
     if (!page.ok()) break;
     for (const KeyValue& kv : *page) {
       ++first.keys;
-      first.bytes +=
-          kv.key.size() + kv.value.size() + node::kRowOverheadBytes;
+      first.bytes += kv.key.size() + kv.value.size() + node::kRowOverheadBytes;
       from.assign(kv.key).push_back('\0');
     }
     first.are_all = std::ssize(page->kvs) < kMeasuredPageKeys;

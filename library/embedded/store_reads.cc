@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "library/db/changes.h"
 #include "engine/errors.h"
 #include "engine/history/read/past_changes.h"
 #include "engine/history/read/past_range.h"
@@ -25,6 +24,7 @@
 #include "engine/store/key_with_deadline.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/pinned_reader.h"
+#include "library/db/changes.h"
 #include "node/common/errors.h"
 #include "strata/sources.h"
 

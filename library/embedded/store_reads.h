@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "base/status.h"
+#include "engine/store/store.h"
 #include "library/db/changes.h"
 #include "library/embedded/call_gate.h"
-#include "engine/store/store.h"
 #include "strata/db.h"
 #include "strata/sources.h"
 

@@ -4,11 +4,11 @@
 #include <utility>
 #include <vector>
 
-#include "library/db/diff.h"
-#include "library/db/keep.h"
 #include "engine/history/state/kept_state.h"
 #include "engine/key_bounds.h"
 #include "engine/store/diff_reader.h"
+#include "library/db/diff.h"
+#include "library/db/keep.h"
 #include "node/common/errors.h"
 #include "strata/sources.h"
 

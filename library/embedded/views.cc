@@ -8,13 +8,13 @@
 #include "base/host/threads.h"
 #include "base/mutex.h"
 #include "base/thread_shards.h"
-#include "library/embedded/own_result.h"
-#include "library/embedded/store_reads.h"
 #include "engine/arena.h"
 #include "engine/errors.h"
 #include "engine/history/read/past_range.h"
 #include "engine/history/read/past_reader.h"
 #include "engine/read/range_cursor.h"
+#include "library/embedded/own_result.h"
+#include "library/embedded/store_reads.h"
 #include "node/common/errors.h"
 
 namespace strata::embed {

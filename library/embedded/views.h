@@ -8,8 +8,8 @@
 
 #include "base/loop.h"
 #include "base/status.h"
-#include "library/embedded/call_gate.h"
 #include "engine/store/pinned_reader.h"
+#include "library/embedded/call_gate.h"
 #include "strata/sources.h"
 
 namespace strata::embed {

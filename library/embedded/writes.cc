@@ -6,15 +6,15 @@
 #include <variant>
 
 #include "base/host/memory_reserve.h"
-#include "library/db/author.h"
-#include "library/db/batch_txn.h"
-#include "library/embedded/node_db.h"
-#include "library/embedded/write_limits.h"
-#include "library/db/txn_shape.h"
 #include "engine/errors.h"
 #include "engine/history/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/txn_writes.h"
+#include "library/db/author.h"
+#include "library/db/batch_txn.h"
+#include "library/db/txn_shape.h"
+#include "library/embedded/node_db.h"
+#include "library/embedded/write_limits.h"
 #include "node/quota_room.h"
 #include "node/state/convert.h"
 #include "node/state/count_guard.h"
@@ -66,7 +66,7 @@ std::optional<StatusOr<node::PlainWrite::Result>> NodeDb::WriteNow(
 }
 
 StatusOr<node::ApplyResult> NodeDb::Write(InternalRaftRequest* request,
-                                            std::optional<bool> sync) {
+                                          std::optional<bool> sync) {
   RETURN_IF_ERROR(CheckQuota(*request));
   StatusOr<node::ApplyResult> result = Propose(request, sync);
   if (result.ok()) return result;
@@ -210,7 +210,7 @@ Status NodeDb::MakeRoom(const std::function<uint64_t()>& missing) {
 }
 
 StatusOr<node::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
-                                              std::optional<bool> sync) {
+                                            std::optional<bool> sync) {
   // The owner of the directory has all permissions.
   node_->auth()->NameRoot(request);
   const uint64_t bytes = request->ByteSizeLong();
@@ -283,8 +283,7 @@ StatusOr<PutResult> NodeDb::Put(const PutRequest& request) {
   const Call call(calls());
   if (call.refused()) return StoreClosedError();
   const api::TakenAuthor author;
-  if (const auto written =
-          WriteNow(node::PlainWrite(request, author.name()))) {
+  if (const auto written = WriteNow(node::PlainWrite(request, author.name()))) {
     if (!written->ok()) return written->status();
     return PutResult{.revision = (*written)->revision, .prev = {}};
   }
@@ -302,8 +301,7 @@ StatusOr<DeleteRangeResult> NodeDb::DeleteRange(
   const Call call(calls());
   if (call.refused()) return StoreClosedError();
   const api::TakenAuthor author;
-  if (const auto written =
-          WriteNow(node::PlainWrite(request, author.name()))) {
+  if (const auto written = WriteNow(node::PlainWrite(request, author.name()))) {
     if (!written->ok()) return written->status();
     return DeleteRangeResult{.revision = (*written)->revision,
                              .deleted = (*written)->deleted,

@@ -4,9 +4,9 @@
 
 #include "base/strings.h"
 #include "library/member/member_options.h"
-#include "server/readiness.h"
 #include "node/common/errors.h"
 #include "node/quota_room.h"
+#include "server/readiness.h"
 
 namespace strata::server {
 

@@ -6,10 +6,10 @@
 
 #include "base/host/descriptors.h"
 #include "base/host/threads.h"
+#include "library/db/guard/guarded_db.h"
 #include "library/embedded/db_options.h"
 #include "library/embedded/directory.h"
 #include "library/embedded/open.h"
-#include "library/db/guard/guarded_db.h"
 #include "library/member/member_options.h"
 #include "node/proto/election.pb.h"
 #include "node/proto/lock.pb.h"

@@ -22,11 +22,11 @@
 #include "library/embedded/callbacks.h"
 #include "library/member/guarded_member.h"
 #include "library/member/member_options.h"
+#include "library/member/slot_member.h"
+#include "node/common/errors.h"
+#include "node/directory/data_dir.h"
 #include "server/orders.h"
 #include "server/server.h"
-#include "library/member/slot_member.h"
-#include "node/directory/data_dir.h"
-#include "node/common/errors.h"
 
 namespace strata::server {
 namespace {

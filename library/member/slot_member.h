@@ -5,8 +5,8 @@
 #include <type_traits>
 #include <vector>
 
-#include "library/embedded/callbacks.h"
 #include "library/db/forwarding_db.h"
+#include "library/embedded/callbacks.h"
 #include "library/member/db_slot.h"
 #include "library/member/resuming_watch.h"
 #include "strata/member.h"

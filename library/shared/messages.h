@@ -154,8 +154,8 @@ class Decoder {
 
  private:
   // The deepest nesting of transactions that the decoder accepts. No request is
-  // nested more deeply (library/db/txn_shape.h), so no valid reply is. Without a limit,
-  // a reply could overflow the stack.
+  // nested more deeply (library/db/txn_shape.h), so no valid reply is. Without
+  // a limit, a reply could overflow the stack.
   static constexpr int kDepthMax = 256;
 
   uint64_t Number() {

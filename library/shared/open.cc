@@ -6,13 +6,13 @@
 #include "base/host/descriptors.h"
 #include "base/host/threads.h"
 #include "base/loop/timer_queue.h"
+#include "library/db/guard/guarded_db.h"
 #include "library/embedded/call_gate.h"
 #include "library/embedded/callbacks.h"
 #include "library/embedded/directory.h"
 #include "library/embedded/open_shared.h"
 #include "library/shared/shared_db.h"
 #include "library/shared/state.h"
-#include "library/db/guard/guarded_db.h"
 #include "node/above_store.h"
 
 namespace strata::embed::shared {

@@ -53,7 +53,7 @@ StatusOr<CurrentStore::Pointer> Replica::Latest() {
 StatusOr<CurrentStore::Pointer> Replica::Freeze() const {
   ASSIGN_OR_RETURN(CurrentStore::Pointer store, FaultDomain::Critical([this] {
                      return node::ReadOnlyStore::OpenAt(options_,
-                                                          feed_->end().index);
+                                                        feed_->end().index);
                    }));
   return store;
 }
@@ -70,8 +70,7 @@ StatusOr<std::unique_ptr<WatchReader>> Replica::Watch(
   return watches_->Watch(request);
 }
 
-bool Replica::ReadFeed(uint64_t* position,
-                       node::AppliedEntry* applied) const {
+bool Replica::ReadFeed(uint64_t* position, node::AppliedEntry* applied) const {
   std::string notes;
   if (!feed_->Read(position, &applied->entry, &notes)) return false;
   applied->revoked_keys.clear();

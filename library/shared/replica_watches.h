@@ -4,8 +4,8 @@
 
 #include "base/loop.h"
 #include "base/mutex.h"
-#include "library/embedded/watch_reader.h"
 #include "engine/watch/watch_hub.h"
+#include "library/embedded/watch_reader.h"
 #include "node/directory/read_only_store.h"
 #include "strata/db.h"
 

@@ -12,20 +12,20 @@
 #include "base/host/threads.h"
 #include "base/limits.h"
 #include "base/loop/timer_queue.h"
-#include "library/db/author.h"
-#include "library/db/batch_txn.h"
-#include "library/embedded/callbacks.h"
-#include "library/embedded/db_options.h"
-#include "library/embedded/read_only_db.h"
-#include "library/shared/participant.h"
-#include "library/shared/replica.h"
-#include "library/embedded/store_db.h"
-#include "library/embedded/write_limits.h"
-#include "library/db/keep.h"
-#include "library/db/txn_shape.h"
 #include "engine/history/keep_requests.h"
 #include "engine/stamp.h"
 #include "engine/store/txn_writes.h"
+#include "library/db/author.h"
+#include "library/db/batch_txn.h"
+#include "library/db/keep.h"
+#include "library/db/txn_shape.h"
+#include "library/embedded/callbacks.h"
+#include "library/embedded/db_options.h"
+#include "library/embedded/read_only_db.h"
+#include "library/embedded/store_db.h"
+#include "library/embedded/write_limits.h"
+#include "library/shared/participant.h"
+#include "library/shared/replica.h"
 #include "node/expirer.h"
 #include "node/state/convert.h"
 #include "node/state/count_guard.h"
@@ -199,11 +199,10 @@ Status SharedDb::Join(const std::string& directory, DirectoryEnv* env) {
         std::min(options_.max_request_bytes, own.max_request_bytes);
   }
   // The writer records its level in the files.
-  const node::ReadOnlyOptions reading = {
-      .data_dir = directory,
-      .env = env,
-      .logger = &replica_logger_,
-      .clock = NewLazyLoop("strata-clock")};
+  const node::ReadOnlyOptions reading = {.data_dir = directory,
+                                         .env = env,
+                                         .logger = &replica_logger_,
+                                         .clock = NewLazyLoop("strata-clock")};
   replica_.emplace(reading, &participant_->memory()->feed);
   current_ = replica_->current();
   return Status::Ok();
@@ -344,7 +343,7 @@ StatusOr<TxnResult> SharedDb::Txn(const TxnRequest& request) {
     node::ToProto(request, reads.mutable_txn());
     if (node::IsProbe(reads.txn())) {
       return node::AnswerProbe(reads.txn(), options_.max_txn_ops,
-                                 options_.max_request_bytes, nullptr);
+                               options_.max_request_bytes, nullptr);
     }
     if (IsExpiryBehind()) RETURN_IF_ERROR(AwaitExpiry(reads));
     RETURN_IF_ERROR(node::CheckTxn(reads.txn(), max_txn_ops()));

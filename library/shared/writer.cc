@@ -9,9 +9,9 @@
 #include "base/host/threads.h"
 #include "base/limits.h"
 #include "base/posix/namespaces.h"
-#include "library/db/session_lease.h"
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
+#include "library/db/session_lease.h"
 #include "node/expirer.h"
 #include "node/state/command.h"
 

@@ -66,7 +66,7 @@ bool Access::HasRole(const std::string& role) const {
 // Runs for every put on a lease while all writes wait. So it looks at one key
 // in each granted range, not at every key of the lease.
 Status Access::CheckLease(const engine::LeaseTable& leases, LeaseId id,
-                          KeyPermissions Account::*permissions) const {
+                          KeyPermissions Account::* permissions) const {
   if (id == LeaseId(0) || CheckRoot().ok()) return Status::Ok();
   std::string_view from;
   while (const std::optional<std::string> key = leases.KeyFrom(id, from)) {

@@ -8,9 +8,9 @@
 #include "base/status.h"
 #include "engine/requests.h"
 #include "engine/store/lease_table.h"
-#include "node/proto/raft_internal.pb.h"
 #include "node/auth/key_permissions.h"
 #include "node/auth/tokens.h"
+#include "node/proto/raft_internal.pb.h"
 
 namespace strata::node {
 
@@ -67,7 +67,7 @@ class Access {
                       etcdserverpb::RequestOp>& operations,
                   const engine::LeaseTable& leases) const;
   Status CheckLease(const engine::LeaseTable& leases, LeaseId id,
-                    KeyPermissions Account::*permissions) const;
+                    KeyPermissions Account::* permissions) const;
   bool HasRole(const std::string& role) const;
 
   bool limited_ = false;

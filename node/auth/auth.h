@@ -6,13 +6,13 @@
 
 #include "base/status.h"
 #include "base/types.h"
-#include "node/proto/raft_internal.pb.h"
 #include "node/auth/access.h"
 #include "node/auth/auth_store.h"
 #include "node/auth/credentials.h"
 #include "node/auth/logins.h"
 #include "node/auth/tokens.h"
 #include "node/common/options.h"
+#include "node/proto/raft_internal.pb.h"
 #include "strata/level.h"
 
 namespace strata::node {

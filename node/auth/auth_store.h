@@ -11,11 +11,11 @@
 #include "base/mutex.h"
 #include "base/status.h"
 #include "engine/store/store.h"
-#include "node/proto/auth.pb.h"
-#include "node/proto/raft_internal.pb.h"
 #include "node/auth/access.h"
 #include "node/auth/auth_result.h"
 #include "node/auth/tokens.h"
+#include "node/proto/auth.pb.h"
+#include "node/proto/raft_internal.pb.h"
 #include "strata/level.h"
 
 namespace strata::node {

@@ -11,7 +11,8 @@ namespace strata::node::layout {
 // In the data directory. etcd knows the first two.
 inline constexpr char kMember[] = "member";
 inline constexpr char kFixtures[] = "fixtures";  // auto-TLS: server/tls.h
-inline constexpr char kStandby[] = "standby";    // extras/archive/standby/directory.h
+inline constexpr char kStandby[] =
+    "standby";  // extras/archive/standby/directory.h
 // Held while a library creates the store: library/embedded/directory.h.
 inline constexpr char kCreationLock[] = "strata-creating.lock";
 inline constexpr char kLostAndFound[] = "lost+found";  // a new ext4 volume's
@@ -22,18 +23,23 @@ inline constexpr char kSnap[] = "snap";    // the database, and raft snapshots
 inline constexpr char kIndex[] = "index";  // derived from the database
 // Exists if the directory is a copy of a plug-in's log.
 inline constexpr char kSharedLog[] = "shared-log";
-inline constexpr char kQuorum[] = "quorum";  // node/cluster/members/quorum_witness.h
-inline constexpr char kReserve[] = "reserve";      // node/limits/space/
-inline constexpr char kRetention[] = "retention";  // library/embedded/auto_compaction.h
+inline constexpr char kQuorum[] =
+    "quorum";  // node/cluster/members/quorum_witness.h
+inline constexpr char kReserve[] = "reserve";  // node/limits/space/
+inline constexpr char kRetention[] =
+    "retention";  // library/embedded/auto_compaction.h
 inline constexpr char kHistorySizes[] = "history-sizes";  // likewise
 inline constexpr char kProcesses[] = "processes";         // library/shared/
-inline constexpr char kRejoin[] = "rejoin";      // node/cluster/rejoin/record.h
-inline constexpr char kSessions[] = "sessions";  // library/embedded/session_times.h
+inline constexpr char kRejoin[] = "rejoin";  // node/cluster/rejoin/record.h
+inline constexpr char kSessions[] =
+    "sessions";  // library/embedded/session_times.h
 inline constexpr char kRejoinLock[] = "rejoin.lock";
-inline constexpr char kOrders[] = "recovery";     // node/cluster/rejoin/record.h
-inline constexpr char kSetAside[] = "set-aside";  // node/cluster/rejoin/old_files.h
-inline constexpr char kRestored[] = "restored";   // node/directory/staging.h
-inline constexpr char kArchiveOrigin[] = "archive-origin";  // extras/archive/format/
+inline constexpr char kOrders[] = "recovery";  // node/cluster/rejoin/record.h
+inline constexpr char kSetAside[] =
+    "set-aside";  // node/cluster/rejoin/old_files.h
+inline constexpr char kRestored[] = "restored";  // node/directory/staging.h
+inline constexpr char kArchiveOrigin[] =
+    "archive-origin";  // extras/archive/format/
 inline constexpr char kArchiveBookmark[] = "archive-bookmark";  // its writer
 inline constexpr char kArchiveUrl[] = "archive-url";            // likewise
 inline constexpr char kDisputed[] = "disputed";  // server/sole_founder.h

@@ -8,9 +8,9 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/backend.h"
-#include "raft/types.h"
-#include "node/directory/data_dir.h"
 #include "node/common/options.h"
+#include "node/directory/data_dir.h"
+#include "raft/types.h"
 #include "wal/wal.h"
 
 namespace strata::node {

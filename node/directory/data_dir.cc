@@ -10,14 +10,14 @@
 #include "engine/backends/btree_backend.h"
 #include "engine/meta.h"
 #include "engine/store/store.h"
-#include "raft/group/layout.h"
-#include "raft/shell/incoming_snapshot.h"
+#include "node/common/layout.h"
 #include "node/directory/check_log.h"
 #include "node/directory/first_log.h"
 #include "node/directory/identity.h"
 #include "node/directory/missing_segment.h"
 #include "node/directory/stored_cluster.h"
-#include "node/common/layout.h"
+#include "raft/group/layout.h"
+#include "raft/shell/incoming_snapshot.h"
 #include "wal/unsynced_log.h"
 
 namespace strata::node {

@@ -12,10 +12,10 @@
 #include "base/testing/fake_env.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/meta.h"
-#include "raft/shell/incoming_snapshot.h"
-#include "raft/shell/transport.h"
 #include "node/directory/restore.h"
 #include "node/testing/sim_node.h"
+#include "raft/shell/incoming_snapshot.h"
+#include "raft/shell/transport.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::node {

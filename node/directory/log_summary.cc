@@ -7,8 +7,8 @@
 #include <variant>
 
 #include "node/directory/first_log.h"
-#include "node/state/command.h"
 #include "node/limits/tenants/stored_limits.h"
+#include "node/state/command.h"
 #include "wal/format.h"
 #include "wal/reader.h"
 

@@ -8,9 +8,9 @@
 
 #include "base/check.h"
 #include "base/testing/fake_env.h"
-#include "node/proto/raft_internal.pb.h"
-#include "node/directory/first_log.h"
 #include "node/cluster/lineage/history.h"
+#include "node/directory/first_log.h"
+#include "node/proto/raft_internal.pb.h"
 #include "wal/wal.h"
 
 namespace strata::node {

@@ -6,11 +6,11 @@
 
 #include "base/logger.h"
 #include "base/status.h"
-#include "node/proto/raft_internal.pb.h"
-#include "raft/types.h"
-#include "node/directory/data_dir.h"
 #include "node/common/options.h"
+#include "node/directory/data_dir.h"
+#include "node/proto/raft_internal.pb.h"
 #include "node/replication/id_generator.h"
+#include "raft/types.h"
 #include "wal/wal.h"
 
 namespace strata::node {

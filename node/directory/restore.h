@@ -12,8 +12,8 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/backend.h"
-#include "node/directory/staging.h"
 #include "node/common/options.h"
+#include "node/directory/staging.h"
 #include "snapshot/snap_file.h"
 
 namespace strata::node {

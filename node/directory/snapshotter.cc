@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/limits.h"
-#include "raft/shell/incoming_snapshot.h"
 #include "node/directory/data_dir.h"
+#include "raft/shell/incoming_snapshot.h"
 
 namespace strata::node {
 namespace {

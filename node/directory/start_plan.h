@@ -6,8 +6,8 @@
 
 #include "base/status.h"
 #include "base/types.h"
-#include "node/directory/log_summary.h"
 #include "node/cluster/lineage/data_summary.h"
+#include "node/directory/log_summary.h"
 
 // What the start of a member does with its data directory. The rule: data is
 // set aside only if it is damaged, or if an operator's command gave it up.
@@ -37,7 +37,8 @@ struct StartFacts {
     Contents contents = Contents::kNothing;
     // Why the previous node of this process ended; OK if there was none.
     Status failure = {};
-    // The rest is from the record of --auto-rejoin (node/cluster/rejoin/record.h).
+    // The rest is from the record of --auto-rejoin
+    // (node/cluster/rejoin/record.h).
     bool had_id = false;
     bool has_new_id = false;  // and has not used it yet
     bool replacement_agreed = false;

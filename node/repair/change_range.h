@@ -35,10 +35,12 @@ inline bool Overlaps(const ChangeRanges& ranges, Revision revision) {
 // Parses the ID of a change from a key of the key table, or returns `otherwise`
 // if the key is not valid. The bounds of a damaged range (a Gap) may be invalid
 // keys, such as the empty one.
-inline engine::ChangeId ChangeAt(std::string_view key, engine::ChangeId otherwise) {
+inline engine::ChangeId ChangeAt(std::string_view key,
+                                 engine::ChangeId otherwise) {
   engine::ChangeId id;
   bool tombstone = false;
-  return engine::ParseRevisionKey(key.substr(0, engine::RevisionKey::kBytes), &id, &tombstone)
+  return engine::ParseRevisionKey(key.substr(0, engine::RevisionKey::kBytes),
+                                  &id, &tombstone)
              ? id
              : otherwise;
 }

@@ -17,7 +17,8 @@ StatusOr<std::unique_ptr<engine::Backend>> Draft::Release() {
   return std::move(backend_);
 }
 
-Status Draft::Put(engine::Table table, std::string_view key, std::string_view value) {
+Status Draft::Put(engine::Table table, std::string_view key,
+                  std::string_view value) {
   batch_.Put(table, key, value);
   return CommitIfFull(key.size() + value.size());
 }
@@ -50,11 +51,13 @@ Status Draft::Write(const engine::Batch& batch) {
 
 StatusOr<bool> Draft::HasRow(std::string_view key) {
   ASSIGN_OR_RETURN(const auto view, backend_->NewView());
-  ASSIGN_OR_RETURN(const auto row, view->GetUnverified(engine::Table::kKey, key));
+  ASSIGN_OR_RETURN(const auto row,
+                   view->GetUnverified(engine::Table::kKey, key));
   return row.has_value();
 }
 
-Status Draft::Scan(engine::Table table, std::string_view from, const Visit& visit) {
+Status Draft::Scan(engine::Table table, std::string_view from,
+                   const Visit& visit) {
   ASSIGN_OR_RETURN(const auto view, Commit());
   const auto row = view->NewIterator(table);
   for (row->Seek(from); row->Valid(); row->Next()) {

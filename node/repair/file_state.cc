@@ -29,7 +29,8 @@ void ReadMetaRow(const btree::Item& row, FileState* state) {
 
 std::optional<engine::Table> TableNamed(std::string_view name) {
   for (int i = 0; i < engine::kTableCount; ++i) {
-    if (engine::TableName(static_cast<engine::Table>(i)) == name) return static_cast<engine::Table>(i);
+    if (engine::TableName(static_cast<engine::Table>(i)) == name)
+      return static_cast<engine::Table>(i);
   }
   return std::nullopt;
 }
@@ -51,7 +52,8 @@ StatusOr<FileState> FileState::Read(const DamagedFile& file,
   ASSIGN_OR_RETURN(auto names,
                    file.Walk(btree::Bucket::AtRoot(root.id, root.link),
                              "checking", add_bucket));
-  const btree::Bucket meta = state.BucketOf(engine::TableName(engine::Table::kMeta));
+  const btree::Bucket meta =
+      state.BucketOf(engine::TableName(engine::Table::kMeta));
   ASSIGN_OR_RETURN(const auto rows,
                    file.Walk(meta, "checking", [&](const btree::Item& row) {
                      ReadMetaRow(row, &state);

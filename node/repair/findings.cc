@@ -21,7 +21,8 @@ void NoteFault(const Status& fault, std::vector<std::string>* faults) {
 }
 
 bool Findings::lost_auth_rows() const {
-  return LostRowsOf(engine::Table::kAuth) || LostRowsOf(engine::Table::kAuthUsers) ||
+  return LostRowsOf(engine::Table::kAuth) ||
+         LostRowsOf(engine::Table::kAuthUsers) ||
          LostRowsOf(engine::Table::kAuthRoles);
 }
 
@@ -119,7 +120,8 @@ RepairReport Findings::Report() const {
                            &RepairReport::Key::revision);
   for (int i = 0; i < engine::kTableCount; ++i) {
     if (!tables_[i]) continue;
-    report.incomplete_tables.emplace_back(engine::TableName(static_cast<engine::Table>(i)));
+    report.incomplete_tables.emplace_back(
+        engine::TableName(static_cast<engine::Table>(i)));
   }
   if (!report.uncertain_revisions.empty()) {
     report.warnings.emplace_back(

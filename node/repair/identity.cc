@@ -21,7 +21,8 @@ StatusOr<snapshot::Membership> MembersOf(const DamagedFile& file,
       return Status::Ok();
     };
     RETURN_IF_ERROR(
-        file.Walk(state.BucketOf(engine::TableName(table)), "checking", add).status());
+        file.Walk(state.BucketOf(engine::TableName(table)), "checking", add)
+            .status());
     return rows;
   });
 }

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "engine/arena.h"
-#include "engine/index/time_table.h"
 #include "engine/history/editor.h"
+#include "engine/index/time_table.h"
 
 namespace strata::node::repair {
 namespace {
@@ -116,7 +116,9 @@ class JournalRewriter {
  private:
   using JournalBlock = keep::Block<keep::JournalEntry>;
 
-  static engine::ChangeId After(engine::ChangeId id) { return {id.main, id.sub + 1}; }
+  static engine::ChangeId After(engine::ChangeId id) {
+    return {id.main, id.sub + 1};
+  }
 
   Status Edit(const std::function<Status(keep::Editor&)>& edit) {
     return CommitEdit(kept_, kept_.view(), &progress_, &attempt_->draft, edit);
@@ -142,8 +144,8 @@ class JournalRewriter {
   // Rebuilds the journal's entry for one change, if that entry is lost. The new
   // entry does not say whether the change was the last of its revision, because
   // only the lost block recorded that.
-  void Add(std::string_view key, engine::ChangeId id, const engine::Stamp& stamp,
-           Revision created) {
+  void Add(std::string_view key, engine::ChangeId id,
+           const engine::Stamp& stamp, Revision created) {
     if (!IsLost(key, id)) return;
     lost_.try_emplace(id, keep::JournalEntry{.id = id,
                                              .micros = stamp.micros,
@@ -218,9 +220,9 @@ class JournalRewriter {
   // Whether the row of `kind` that belongs to `row_key` exists. A journal block
   // and its summary row have the same key, apart from the first byte.
   StatusOr<bool> HasTwin(std::string_view row_key, char kind) const {
-    ASSIGN_OR_RETURN(
-        const auto twin,
-        kept_.view().Get(engine::Table::kKept, kind + std::string(row_key.substr(1))));
+    ASSIGN_OR_RETURN(const auto twin,
+                     kept_.view().Get(engine::Table::kKept,
+                                      kind + std::string(row_key.substr(1))));
     return twin.has_value();
   }
 
@@ -263,7 +265,8 @@ class JournalRewriter {
   ChangeRanges listed_;
   std::map<engine::ChangeId, keep::JournalEntry> lost_;
   engine::Arena lost_keys_;
-  std::map<engine::ChangeId, std::string> successors_;  // puts that ended a version
+  std::map<engine::ChangeId, std::string>
+      successors_;  // puts that ended a version
   engine::TimeBlock times_;
   engine::ChangeId tail_;  // the last entry of the blocks so far
 };

@@ -15,16 +15,19 @@ namespace {
 Status RestoreListedPut(const engine::View& view, std::string_view key,
                         engine::ChangeId put, CopiedKeys* keys, Draft* draft) {
   const engine::RevisionKey row_key(put, /*tombstone=*/false);
-  ASSIGN_OR_RETURN(const auto stored, view.Get(engine::Table::kKey, row_key.view()));
+  ASSIGN_OR_RETURN(const auto stored,
+                   view.Get(engine::Table::kKey, row_key.view()));
   if (stored) return Status::Ok();
   // If all rows of the last revision were lost, a placeholder tombstone stands
   // for that revision, and may have this put's ID. Remove it.
   RETURN_IF_ERROR(
-      draft->Erase(engine::Table::kKey, engine::RevisionKey(put, /*tombstone=*/true).view()));
+      draft->Erase(engine::Table::kKey,
+                   engine::RevisionKey(put, /*tombstone=*/true).view()));
   // CopyLastPuts may have restored this put from the log under a made-up
   // sub-revision. If so, move that row to its true ID.
   const auto row = view.NewIterator(engine::Table::kKey);
-  for (row->Seek(engine::RevisionKey({put.main, kFirstUnknownSub}, /*tombstone=*/false)
+  for (row->Seek(engine::RevisionKey({put.main, kFirstUnknownSub},
+                                     /*tombstone=*/false)
                      .view());
        row->Valid() && ChangeAt(row->key(), kNoEnd).main == put.main;
        row->Next()) {
@@ -38,10 +41,10 @@ Status RestoreListedPut(const engine::View& view, std::string_view key,
   keys->has_lost_values = true;
   return draft->Put(engine::Table::kKey, row_key.view(),
                     engine::EncodeKeyValue({.key = key,
-                                    .create_revision = put.main,
-                                    .mod_revision = put.main,
-                                    .version = 1,
-                                    .value = kLostValue}));
+                                            .create_revision = put.main,
+                                            .mod_revision = put.main,
+                                            .version = 1,
+                                            .value = kLostValue}));
 }
 
 // Whether the journal has every later change of the entry's key, up to
@@ -95,7 +98,8 @@ Status DropSavedPuts(KeptView* kept, Draft* draft) {
     if (!engine::ParseRevisionKey(row_key, &id, &tombstone) || id.main > saved)
       return false;
     std::string_view key;
-    if (tombstone || !engine::DecodeKey(row, &key) || kept->FloorOf(key) >= saved)
+    if (tombstone || !engine::DecodeKey(row, &key) ||
+        kept->FloorOf(key) >= saved)
       return true;
     bool is_replaced = false;
     RETURN_IF_ERROR(versions.ForEach(key, engine::EndOf(saved),
@@ -105,7 +109,8 @@ Status DropSavedPuts(KeptView* kept, Draft* draft) {
                                        is_replaced = newest.begin >= id;
                                        return false;
                                      }));
-    if (is_replaced) RETURN_IF_ERROR(draft->Erase(engine::Table::kKey, row_key));
+    if (is_replaced)
+      RETURN_IF_ERROR(draft->Erase(engine::Table::kKey, row_key));
     return true;
   };
   return draft->Scan(engine::Table::kKey, "", drop);

@@ -51,8 +51,10 @@ Status KeepEverything(Revision compacted, Attempt* attempt) {
       .changes = 1};
   ASSIGN_OR_RETURN(policy.purges, CountEarlierPurges(*attempt));
   engine::Batch* const batch = attempt->draft.batch();
-  batch->Put(engine::Table::kKept, {&keep::kPolicyRow, 1}, keep::EncodeRow(policy));
-  batch->Put(engine::Table::kKept, keep::SweepRowKey(sweep.id), keep::EncodeRow(sweep));
+  batch->Put(engine::Table::kKept, {&keep::kPolicyRow, 1},
+             keep::EncodeRow(policy));
+  batch->Put(engine::Table::kKept, keep::SweepRowKey(sweep.id),
+             keep::EncodeRow(sweep));
   attempt->findings.Warn(
       "the rules that keep history are lost, and one for the empty prefix now "
       "keeps everything; set yours again, and then remove that one");
@@ -170,7 +172,8 @@ class KeptRepair {
   }
 
   void ReportEmptyTable() {
-    if (attempt_->state.buckets.contains(engine::TableName(engine::Table::kKept)))
+    if (attempt_->state.buckets.contains(
+            engine::TableName(engine::Table::kKept)))
       findings_.LoseKeptHistory();
     findings_.Warn(
         "kept history and its rules may be lost, if there were any; set the "
@@ -228,8 +231,9 @@ class KeptRepair {
     progress_.unchecked = checker_.BufferIsUnchecked();
     if (!plan) RETURN_IF_ERROR(KeepEverything(saved, attempt_));
     if (saved > Revision(1)) {
-      draft_.batch()->Put(engine::Table::kMeta, engine::meta::kScheduledCompact,
-                          engine::RevisionKey({saved, 0}, /*tombstone=*/false).view());
+      draft_.batch()->Put(
+          engine::Table::kMeta, engine::meta::kScheduledCompact,
+          engine::RevisionKey({saved, 0}, /*tombstone=*/false).view());
     }
     findings_.LoseKeptHistory();
     findings_.Warn(

@@ -2,9 +2,9 @@
 
 #include "node/repair/key_table.h"
 
-// The repair of kept history (engine/history/format.md). The rule is that a lost
-// version never looks like an absent key, and that only reads which would meet
-// a lost version are refused.
+// The repair of kept history (engine/history/format.md). The rule is that a
+// lost version never looks like an absent key, and that only reads which would
+// meet a lost version are refused.
 //
 //   what is lost              what the new store refuses
 //   blocks of versions        their keys, while those versions were current

@@ -28,9 +28,11 @@ StatusOr<std::unique_ptr<KeptView>> KeptView::Open(Draft* draft) {
 
 bool KeptView::HasLoss(std::string_view key, Revision at) const {
   return at < progress_.gap.revision ||
-         std::ranges::any_of(progress_.losses, [&](const keep::Loss& loss) {
-           return loss.keys.Contains(key) && loss.Hides(at, at);
-         });
+         std::ranges::any_of(
+             progress_.losses,
+             [&](const keep::Loss& loss) {
+               return loss.keys.Contains(key) && loss.Hides(at, at);
+             });
 }
 
 }  // namespace strata::node::repair

@@ -13,8 +13,8 @@ namespace strata::node::repair {
 namespace keep = engine::keep;
 
 // Reads the kept history of the new database as of one commit
-// (engine/history/format.md). It does not see later changes. Used by one thread,
-// and must outlive the readers that it creates.
+// (engine/history/format.md). It does not see later changes. Used by one
+// thread, and must outlive the readers that it creates.
 class KeptView {
  public:
   // Commits the draft. Returns null if the store has never had a rule or a

@@ -7,8 +7,8 @@
 #include <variant>
 
 #include "base/crc32c.h"
-#include "engine/index/time_table.h"
 #include "engine/history/keep_requests.h"
+#include "engine/index/time_table.h"
 #include "engine/meta.h"
 #include "node/directory/restore.h"
 #include "node/repair/logged_puts.h"
@@ -33,11 +33,11 @@ std::vector<ChangeRange> MergeRanges(std::vector<ChangeRange> ranges) {
 std::string RowOf(std::string_view key, const engine::KeyState& change,
                   std::string_view value, LeaseId lease) {
   return engine::EncodeKeyValue({.key = key,
-                         .create_revision = change.create_revision,
-                         .mod_revision = change.id.main,
-                         .version = change.version,
-                         .value = value,
-                         .lease = lease});
+                                 .create_revision = change.create_revision,
+                                 .mod_revision = change.id.main,
+                                 .version = change.version,
+                                 .value = value,
+                                 .lease = lease});
 }
 
 // Builds the row of a change that the index lists from a logged put. Returns
@@ -51,7 +51,8 @@ std::optional<std::string> RowFromPut(const etcdserverpb::PutRequest& put,
 }
 
 Status PutTombstone(engine::ChangeId id, std::string_view key, Draft* draft) {
-  return draft->Put(engine::Table::kKey, engine::RevisionKey(id, /*tombstone=*/true).view(),
+  return draft->Put(engine::Table::kKey,
+                    engine::RevisionKey(id, /*tombstone=*/true).view(),
                     engine::EncodeKeyValue({.key = key}));
 }
 
@@ -68,8 +69,8 @@ class KeyCopier {
     // The index files are needed only if rows may be missing. Only the newest
     // state's list of index files (its manifest) is sure to name the files that
     // exist now, so for other states all files are read.
-    if (!state_.GapsOf(engine::Table::kKey).empty() || state_.lacks_dictionaries ||
-        attempt_->is_outdated) {
+    if (!state_.GapsOf(engine::Table::kKey).empty() ||
+        state_.lacks_dictionaries || attempt_->is_outdated) {
       std::optional<std::string_view> manifest;
       if (state_.newest() && !attempt_->is_outdated)
         manifest = state_.index_manifest;
@@ -118,9 +119,11 @@ class KeyCopier {
     };
     ASSIGN_OR_RETURN(
         const auto walked,
-        attempt_->file.Walk(state_.BucketOf(engine::TableName(engine::Table::kKey)), "copying",
-                            copy));
-    for (const auto* list : {&walked.gaps, &state_.GapsOf(engine::Table::kKey)}) {
+        attempt_->file.Walk(
+            state_.BucketOf(engine::TableName(engine::Table::kKey)), "copying",
+            copy));
+    for (const auto* list :
+         {&walked.gaps, &state_.GapsOf(engine::Table::kKey)}) {
       for (const Gap& gap : *list) {
         gaps.push_back(
             {ChangeAt(gap.low, kFirstChange), ChangeAt(gap.high, kNoEnd)});
@@ -160,7 +163,8 @@ class KeyCopier {
       if (obsolete) return Status::Ok();
     }
     last_row_ = std::max(last_row_, row.id.main);
-    return draft_.Put(engine::Table::kKey, engine::RevisionKey(row.id, row.tombstone).view(),
+    return draft_.Put(engine::Table::kKey,
+                      engine::RevisionKey(row.id, row.tombstone).view(),
                       row.bytes);
   }
 
@@ -233,7 +237,8 @@ class KeyCopier {
     if (!Overlaps(keys_.gaps, change.id, change.id)) return false;
     ASSIGN_OR_RETURN(
         const bool copied,
-        draft_.HasRow(engine::RevisionKey(change.id, change.tombstone()).view()));
+        draft_.HasRow(
+            engine::RevisionKey(change.id, change.tombstone()).view()));
     if (copied || change.tombstone()) return !copied;
     ASSIGN_OR_RETURN(const bool obsolete,
                      index_.IsObsolete(key, change.id, ErasedUpTo(key)));
@@ -242,8 +247,9 @@ class KeyCopier {
 
   Status AddPut(const engine::KeyState& change, std::string_view row) {
     last_row_ = std::max(last_row_, change.id.main);
-    return draft_.Put(engine::Table::kKey,
-                      engine::RevisionKey(change.id, /*tombstone=*/false).view(), row);
+    return draft_.Put(
+        engine::Table::kKey,
+        engine::RevisionKey(change.id, /*tombstone=*/false).view(), row);
   }
 
   // Restores the missing puts that both the index files and the log have. The
@@ -311,13 +317,15 @@ class KeyCopier {
     engine::ChangeId next = range.begin;
     std::optional<ChangeRange> hole;
     const auto reach = [&](engine::ChangeId id) {
-      const bool follows = id == next || (next != range.begin &&
-                                          id == engine::ChangeId{next.main + 1, 0});
+      const bool follows =
+          id == next ||
+          (next != range.begin && id == engine::ChangeId{next.main + 1, 0});
       if (!follows) hole = {hole ? hole->begin : next, id};
       next = {id.main, id.sub + 1};
     };
     RETURN_IF_ERROR(draft_.Scan(
-        engine::Table::kKey, engine::RevisionKey(next, /*tombstone=*/false).view(),
+        engine::Table::kKey,
+        engine::RevisionKey(next, /*tombstone=*/false).view(),
         [&](std::string_view key, std::string_view) -> StatusOr<bool> {
           const engine::ChangeId id = ChangeAt(key, kNoEnd);
           if (id < range.end) reach(id);
@@ -340,7 +348,9 @@ class KeyCopier {
   }
 
   // The first change that the index files do not cover.
-  engine::ChangeId Unindexed() const { return {index_.complete_up_to() + 1, 0}; }
+  engine::ChangeId Unindexed() const {
+    return {index_.complete_up_to() + 1, 0};
+  }
 
   // Raises compacted_ for an outdated state, which may not record the last
   // compaction. The index files list every change that was not compacted, so

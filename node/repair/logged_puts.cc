@@ -87,7 +87,8 @@ Status AddDeadlines(std::vector<engine::PutDeadline> added, Draft* draft) {
 Status AddToRevision(const engine::View& view, Revision revision,
                      LoggedPuts puts, CopiedKeys* keys, Draft* draft) {
   const auto row = view.NewIterator(engine::Table::kKey);
-  for (row->Seek(engine::RevisionKey({revision, 0}, /*tombstone=*/false).view());
+  for (row->Seek(
+           engine::RevisionKey({revision, 0}, /*tombstone=*/false).view());
        row->Valid() && ChangeAt(row->key(), kNoEnd).main == revision;
        row->Next()) {
     ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(row->value()));
@@ -96,10 +97,11 @@ Status AddToRevision(const engine::View& view, Revision revision,
   RETURN_IF_ERROR(row->status());
   std::vector<engine::PutDeadline> deadlines;
   for (const auto& [key, put] : puts) {
-    RETURN_IF_ERROR(
-        draft->Put(engine::Table::kKey, engine::RevisionKey(put.id, /*tombstone=*/false).view(),
-                   engine::EncodeKeyValue({key, revision, revision, /*version=*/1,
-                                   put.value, put.lease})));
+    RETURN_IF_ERROR(draft->Put(
+        engine::Table::kKey,
+        engine::RevisionKey(put.id, /*tombstone=*/false).view(),
+        engine::EncodeKeyValue(
+            {key, revision, revision, /*version=*/1, put.value, put.lease})));
     // A put that has its true sub-revision needs no new deadline, because the
     // deadline table still has the original under that ID.
     if (put.id.sub < kFirstUnknownSub) continue;

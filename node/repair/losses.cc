@@ -171,7 +171,8 @@ StatusOr<Revision> Losses::Settle() {
   Draft& draft = attempt_->draft;
   RETURN_IF_ERROR(draft.Open());
   for (const LeaseId lease : leases_)
-    RETURN_IF_ERROR(draft.Erase(engine::Table::kLease, engine::LeaseRecordKey(lease)));
+    RETURN_IF_ERROR(
+        draft.Erase(engine::Table::kLease, engine::LeaseRecordKey(lease)));
   if (!loss) return last;
   ASSIGN_OR_RETURN(const auto view, draft.Commit());
   ASSIGN_OR_RETURN(keep::Progress progress, keep::ReadProgress(*view));

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "engine/btree/zstd/catalog.h"
-#include "engine/index/time_table.h"
 #include "engine/history/blocks.h"
+#include "engine/index/time_table.h"
 #include "engine/key_value.h"
 #include "engine/store/deadline_rows.h"
 #include "engine/store/lease_table.h"
@@ -19,7 +19,8 @@ constexpr uint64_t kSearchedPerProgress = 1024;
 std::optional<Revision> LastRevisionOf(const btree::Item& element) {
   engine::ChangeId id;
   bool tombstone = false;
-  if (!engine::ParseRevisionKey(element.key, &id, &tombstone)) return std::nullopt;
+  if (!engine::ParseRevisionKey(element.key, &id, &tombstone))
+    return std::nullopt;
   if (!btree::IsCompressedElement(element.value)) {
     const StatusOr<KeyValue> kv = engine::DecodeKeyValue(element.value);
     const bool fits = kv.ok() && (tombstone || kv->key.empty() ||
@@ -47,8 +48,8 @@ void ClassifyPage(btree::PageId id, const btree::Page& page,
   bool tombstone = false;
   // A root page is recognized by its first key: every database has the bucket
   // "alarm", and that name sorts first.
-  const bool is_root =
-      first.key == engine::TableName(engine::Table::kAlarm) && btree::HasLink(first);
+  const bool is_root = first.key == engine::TableName(engine::Table::kAlarm) &&
+                       btree::HasLink(first);
   if (is_root || first.flags == btree::kBucketFlag) {
     if (is_root) found->roots.push_back(id);
     found->last_bucket =
@@ -66,7 +67,8 @@ void ClassifyPage(btree::PageId id, const btree::Page& page,
     for (int i = 0; i < page.count(); ++i) {
       const std::optional<engine::Table> table = RecognizeRow(ItemAt(page, i));
       if (!table) continue;
-      found->last_bucket = std::max(found->last_bucket, engine::TableName(*table));
+      found->last_bucket =
+          std::max(found->last_bucket, engine::TableName(*table));
       return found->leaves[*table].push_back(id);
     }
   }

@@ -9,13 +9,13 @@
 #include <vector>
 
 #include "engine/backends/backend_dir.h"
+#include "engine/backends/forwarding_backend.h"
 #include "engine/btree/zstd/catalog.h"
 #include "engine/btree/zstd/dictionary_files.h"
-#include "engine/backends/forwarding_backend.h"
+#include "node/common/layout.h"
 #include "node/directory/data_dir.h"
 #include "node/directory/first_log.h"
 #include "node/directory/restore.h"
-#include "node/common/layout.h"
 #include "node/repair/identity.h"
 #include "node/repair/kept_table.h"
 #include "node/repair/key_table.h"
@@ -298,8 +298,8 @@ class Repair {
     // revision has a time too.
     ASSIGN_OR_RETURN(const LogPlaces places, LogPlaces::Read(*log_));
     if (!places.all().empty()) {
-      found_.last_bucket =
-          std::max(found_.last_bucket, engine::TableName(engine::Table::kTimes));
+      found_.last_bucket = std::max(found_.last_bucket,
+                                    engine::TableName(engine::Table::kTimes));
     }
     for (const btree::PageId root : found_.roots) {
       if (std::ranges::count(named, root) == 0)

@@ -322,8 +322,10 @@ class LogReplay {
           "some log entries are lost whose writes to keys are intact; repeat "
           "any recent purge or change of a rule, because it may be missing");
     }
-    for (const engine::Table table : {engine::Table::kLease, engine::Table::kAuth, engine::Table::kAuthUsers,
-                              engine::Table::kAuthRoles, engine::Table::kLimits}) {
+    for (const engine::Table table :
+         {engine::Table::kLease, engine::Table::kAuth,
+          engine::Table::kAuthUsers, engine::Table::kAuthRoles,
+          engine::Table::kLimits}) {
       findings_.LoseRowsOf(table);
     }
   }

@@ -1,8 +1,8 @@
 #include "node/repair/requests.h"
 
 #include "engine/history/coding.h"
-#include "node/state/command.h"
 #include "node/limits/tenants/stored_limits.h"
+#include "node/state/command.h"
 
 namespace strata::node::repair {
 

@@ -26,7 +26,8 @@ StatusOr<std::optional<LogPlace>> FindPlace(Revision wanted, Revision compacted,
 
 Status RewoundRows::TakeAfter(Revision revision, Draft* draft) {
   return draft->Scan(
-      engine::Table::kKey, engine::RevisionKey({revision + 1, 0}, /*tombstone=*/false).view(),
+      engine::Table::kKey,
+      engine::RevisionKey({revision + 1, 0}, /*tombstone=*/false).view(),
       [&](std::string_view key, std::string_view row) -> StatusOr<bool> {
         ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(row));
         const bool is_lost = kv.value == kLostValue;
@@ -40,8 +41,8 @@ Status RewoundRows::TakeAfter(Revision revision, Draft* draft) {
 StatusOr<RewoundRows::Check> RewoundRows::Compare(
     const engine::Store& store) const {
   const Revision revision = store.revision();
-  const auto first =
-      std::ranges::lower_bound(rows_, engine::ChangeId{revision, 0}, {}, &Sum::id);
+  const auto first = std::ranges::lower_bound(
+      rows_, engine::ChangeId{revision, 0}, {}, &Sum::id);
   const auto end =
       std::ranges::upper_bound(rows_, engine::EndOf(revision), {}, &Sum::id);
   if (first == end) return Check::kUnproved;

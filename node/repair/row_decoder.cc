@@ -84,8 +84,8 @@ Status RowDecoder::Load(const Attempt& attempt) {
         continue;
       }
       const auto rows = btree::ElementRows::OfGroup(item.value);
-      if (engine::ParseRevisionKey(rows.Valid() ? rows.key() : item.key, &first.id,
-                           &first.tombstone))
+      if (engine::ParseRevisionKey(rows.Valid() ? rows.key() : item.key,
+                                   &first.id, &first.tombstone))
         unchecked_.emplace(first.id, item.value);
     }
   }
@@ -127,7 +127,8 @@ StatusOr<bool> RowDecoder::ForEachRow(
         plain.ok() ? engine::DecodeKeyValue(*plain) : plain.status();
     Row row;
     if (kv.ok()) row = {.bytes = *plain, .kv = *kv};
-    if (kv.ok() && engine::ParseRevisionKey(rows.key(), &row.id, &row.tombstone) &&
+    if (kv.ok() &&
+        engine::ParseRevisionKey(rows.key(), &row.id, &row.tombstone) &&
         IsPlausible(row)) {
       RETURN_IF_ERROR(visit(row));
     } else {

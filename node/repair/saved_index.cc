@@ -118,7 +118,8 @@ Status SavedIndex::ForEachChange(const Visit& visit) const {
   return Status::Ok();
 }
 
-StatusOr<bool> SavedIndex::IsObsolete(std::string_view key, engine::ChangeId put,
+StatusOr<bool> SavedIndex::IsObsolete(std::string_view key,
+                                      engine::ChangeId put,
                                       Revision compacted) const {
   const engine::HashedKey hashed(key);
   bool listed = false;

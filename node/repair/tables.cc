@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "engine/btree/zstd/catalog.h"
-#include "engine/index/time_table.h"
 #include "engine/history/table.h"
+#include "engine/index/time_table.h"
 #include "engine/meta.h"
 #include "engine/store/deadline_rows.h"
 
@@ -21,7 +21,8 @@ namespace keep = engine::keep;
 // is later compared with the contents. The key of a journal block's summary
 // cannot be verified, so summaries are rejected here and rebuilt.
 bool IsIntactKeptRow(const btree::Item& row) {
-  if (row.flags != 0 || row.key.empty() || row.key.size() > engine::kMaxBackendKeyBytes)
+  if (row.flags != 0 || row.key.empty() ||
+      row.key.size() > engine::kMaxBackendKeyBytes)
     return false;
   switch (row.key.front()) {
     case keep::kPolicyRow:
@@ -62,7 +63,8 @@ Status CopyIntactKeptRows(const DamagedFile::Walked& walked, Attempt* attempt) {
       const bool in_gap = leaf->Get(i, &row) && IsInGap(walked.gaps, row.key);
       const bool is_copied = in_gap && IsIntactKeptRow(row);
       if (is_copied)
-        RETURN_IF_ERROR(attempt->draft.Put(engine::Table::kKept, row.key, row.value));
+        RETURN_IF_ERROR(
+            attempt->draft.Put(engine::Table::kKept, row.key, row.value));
       const bool is_intact = is_copied || (in_gap && IsIntactSummary(row));
       const std::string_view low =
           std::exchange(previous, is_intact ? row.key : std::string_view());
@@ -87,9 +89,9 @@ Status CopyTable(engine::Table table, Attempt* attempt) {
     return row.flags == 0 ? attempt->draft.Put(table, row.key, row.value)
                           : Status::Ok();
   };
-  ASSIGN_OR_RETURN(
-      const auto walked,
-      attempt->file.Walk(state.BucketOf(engine::TableName(table)), "copying", copy));
+  ASSIGN_OR_RETURN(const auto walked,
+                   attempt->file.Walk(state.BucketOf(engine::TableName(table)),
+                                      "copying", copy));
   if (!outdated && walked.gaps.empty() && state.GapsOf(table).empty())
     return Status::Ok();
   attempt->findings.LoseRowsOf(table);
@@ -114,7 +116,8 @@ Status CopyTable(engine::Table table, Attempt* attempt) {
 Status RebuildDeadlines(Revision last, Attempt* attempt) {
   Draft* const draft = &attempt->draft;
   engine::DeadlineSummary summary = {.revision = last};
-  const bool keeps = attempt->state.buckets.contains(engine::TableName(engine::Table::kKept)) ||
+  const bool keeps = attempt->state.buckets.contains(
+                         engine::TableName(engine::Table::kKept)) ||
                      attempt->found.leaves.contains(engine::Table::kKept);
   uint64_t old_count =
       keeps && attempt->findings.LostRowsOf(engine::Table::kDeadlines) ? 1 : 0;
@@ -158,8 +161,9 @@ FoundRows FindRows(engine::Table table, const Attempt& attempt) {
     const StatusOr<btree::Page> leaf = attempt.file.Read({id});
     for (int i = 0; leaf.ok() && i < leaf->count(); ++i) {
       const btree::Item row = ItemAt(*leaf, i);
-      const bool wanted = IsInGap(attempt.state.GapsOf(table), row.key) ||
-                          (attempt.is_outdated && table != engine::Table::kLease);
+      const bool wanted =
+          IsInGap(attempt.state.GapsOf(table), row.key) ||
+          (attempt.is_outdated && table != engine::Table::kLease);
       if (wanted && RecognizeRow(row) == table)
         rows.emplace_back(row.key, row.value);
     }
@@ -173,7 +177,8 @@ FoundRows FindRows(engine::Table table, const Attempt& attempt) {
 Status CopyTables(Attempt* attempt) {
   for (int i = 0; i < engine::kTableCount; ++i) {
     const auto table = static_cast<engine::Table>(i);
-    if (table != engine::Table::kKey) RETURN_IF_ERROR(CopyTable(table, attempt));
+    if (table != engine::Table::kKey)
+      RETURN_IF_ERROR(CopyTable(table, attempt));
   }
   for (const auto& [name, bucket] : attempt->state.buckets) {
     if (!TableNamed(name) && !btree::IsCatalogBucket(name))
@@ -254,12 +259,15 @@ Status SettleAuth(bool was_used, Attempt* attempt) {
   if (attempt->options.disable_auth) {
     findings.Warn(
         "authentication is off, as requested: every client may read and write");
-    return attempt->draft.Put(engine::Table::kAuth, kEnabledRow, std::string(1, '\0'));
+    return attempt->draft.Put(engine::Table::kAuth, kEnabledRow,
+                              std::string(1, '\0'));
   }
   if (!findings.lost_auth_rows()) return Status::Ok();
   ASSIGN_OR_RETURN(const auto view, attempt->draft.Commit());
-  ASSIGN_OR_RETURN(const auto enabled, view->Get(engine::Table::kAuth, kEnabledRow));
-  ASSIGN_OR_RETURN(const auto root, view->Get(engine::Table::kAuthUsers, "root"));
+  ASSIGN_OR_RETURN(const auto enabled,
+                   view->Get(engine::Table::kAuth, kEnabledRow));
+  ASSIGN_OR_RETURN(const auto root,
+                   view->Get(engine::Table::kAuthUsers, "root"));
   if (enabled != "\1" &&
       !(findings.LostRowsOf(engine::Table::kAuth) && (was_used || root))) {
     findings.Warn(

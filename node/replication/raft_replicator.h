@@ -5,10 +5,10 @@
 #include <optional>
 #include <utility>
 
-#include "raft/shell/replica.h"
 #include "node/replication/cluster_space.h"
 #include "node/replication/replicator.h"
 #include "node/stats/node_stats.h"
+#include "raft/shell/replica.h"
 #include "wal/wal.h"
 
 namespace strata::node {

@@ -7,11 +7,11 @@
 #include "engine/store/deadlines.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/txn_writes.h"
+#include "node/limits/tenants/stored_limits.h"
+#include "node/limits/tenants/tenants.h"
 #include "node/state/command.h"
 #include "node/state/convert.h"
 #include "node/state/entry_stamp.h"
-#include "node/limits/tenants/stored_limits.h"
-#include "node/limits/tenants/tenants.h"
 
 namespace strata::node {
 namespace {

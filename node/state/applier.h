@@ -4,9 +4,8 @@
 
 #include "base/status.h"
 #include "engine/store/store.h"
-#include "node/proto/raft_internal.pb.h"
-#include "raft/types.h"
 #include "node/auth/auth_store.h"
+#include "node/proto/raft_internal.pb.h"
 #include "node/state/alarms.h"
 #include "node/state/apply_hook.h"
 #include "node/state/apply_result.h"
@@ -14,6 +13,7 @@
 #include "node/state/lessor.h"
 #include "node/state/plain_write.h"
 #include "node/stats/node_stats.h"
+#include "raft/types.h"
 
 namespace strata::node {
 

@@ -10,9 +10,9 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/store/store.h"
+#include "node/state/command.h"
 #include "raft/configuration.h"
 #include "raft/types.h"
-#include "node/state/command.h"
 #include "snapshot/snap_file.h"
 
 namespace strata::node {

@@ -4,8 +4,8 @@
 #include <chrono>
 
 #include "base/text.h"
-#include "engine/index/time_table.h"
 #include "engine/history/state/kept_state.h"
+#include "engine/index/time_table.h"
 #include "engine/read/stamps.h"
 #include "engine/stamp.h"
 #include "engine/store/pinned_reader.h"

@@ -8,8 +8,8 @@
 #include "base/histogram.h"
 #include "base/mutex.h"
 #include "engine/store_stats.h"
-#include "raft/shell/counters.h"
 #include "node/stats/request_times.h"
+#include "raft/shell/counters.h"
 
 namespace strata::node {
 

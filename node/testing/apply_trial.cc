@@ -7,8 +7,8 @@
 #include "base/check.h"
 #include "engine/key_value.h"
 #include "engine/watch/event.h"
-#include "raft/shell/transport.h"
 #include "node/state/command.h"
+#include "raft/shell/transport.h"
 #include "snapshot/snap_file.h"
 #include "wal/wal.h"
 

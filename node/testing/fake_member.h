@@ -12,12 +12,12 @@
 #include "base/testing/sim_loop.h"
 #include "engine/backends/mem_backend.h"
 #include "engine/store/store.h"
-#include "raft/shell/transport.h"
-#include "node/directory/data_dir.h"
-#include "node/common/errors.h"
 #include "node/cluster/members/consensus.h"
 #include "node/cluster/members/leader_client.h"
 #include "node/cluster/members/member_context.h"
+#include "node/common/errors.h"
+#include "node/directory/data_dir.h"
+#include "raft/shell/transport.h"
 
 namespace strata::node {
 

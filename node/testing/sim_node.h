@@ -7,8 +7,8 @@
 
 #include "base/env.h"
 #include "base/testing/sim_loop.h"
-#include "node/proto/raft_internal.pb.h"
 #include "node/node.h"
+#include "node/proto/raft_internal.pb.h"
 
 namespace strata::node {
 

@@ -241,8 +241,7 @@ void Dialer::Search::Connect(Position at) {
   }
   PQsetErrorVerbosity(at->handle.get(), PQERRORS_VERBOSE);
   // libpq would print the server's notices.
-  PQsetNoticeReceiver(
-      at->handle.get(), [](void*, const PGresult*) {}, nullptr);
+  PQsetNoticeReceiver(at->handle.get(), [](void*, const PGresult*) {}, nullptr);
   at->awaits_room = true;
   at->is_logged_in = false;
   at->refusal.clear();

@@ -124,7 +124,7 @@ Status LoadLibpq() {
   // libpq's OpenSSL may be another copy than Strata's. It must register its
   // exit handler before exit.cc does.
   if (const auto found = FindInLibpq("OPENSSL_init_crypto"); found.ok()) {
-    reinterpret_cast<decltype(&OPENSSL_init_crypto)> (*found)(
+    reinterpret_cast<decltype(&OPENSSL_init_crypto)>(*found)(
         OPENSSL_INIT_LOAD_CRYPTO_STRINGS, nullptr);
   }
   return Status::Ok();

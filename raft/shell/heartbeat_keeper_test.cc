@@ -47,7 +47,9 @@ TEST_F(HeartbeatKeeperTest, SendsOnlyWhileBusyAndOverdue) {
       EXPECT_EQ(SentWithin(100ms), 0u);
       EXPECT_FALSE(keeper_->Tick());
     }
-    { const HeartbeatKeeper::Busy nested(&*keeper_); }
+    {
+      const HeartbeatKeeper::Busy nested(&*keeper_);
+    }
     EXPECT_EQ(SentWithin(60s), 599u);
     EXPECT_TRUE(keeper_->Tick());
   }

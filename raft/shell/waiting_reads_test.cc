@@ -90,8 +90,7 @@ TEST_F(WaitingReadsTest, TheyAreBounded) {
 // A callback may read again, because its read has been removed by then.
 TEST_F(WaitingReadsTest, AnAnswerMayBringTheNextRead) {
   const ReadId a = reads_.NextId();
-  reads_.Add(
-      a, [this](const Status&) { Add("next"); }, 1s);
+  reads_.Add(a, [this](const Status&) { Add("next"); }, 1s);
   reads_.SafeFrom(LogIndex(1), a);
   reads_.AnswerUpTo(LogIndex(1));
   EXPECT_EQ(TakeAnswers(), Answers{});

@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "rpc/api/unary.h"
-#include "node/limits/load/call_origin.h"
 #include "node/expirer.h"
+#include "node/limits/load/call_origin.h"
 #include "node/node.h"
+#include "rpc/api/unary.h"
 
 namespace strata::rpc {
 

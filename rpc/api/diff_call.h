@@ -9,8 +9,8 @@
 #include "base/wire_fields.h"
 #include "rpc/api/etcd_fields.h"
 
-// The gRPC method behind a Client's Diff; see node/proto/strata.proto. Both structs
-// borrow their bytes.
+// The gRPC method behind a Client's Diff; see node/proto/strata.proto. Both
+// structs borrow their bytes.
 namespace strata::rpc {
 
 inline constexpr char kDiffMethod[] = "/strata.KV/Diff";

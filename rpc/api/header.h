@@ -1,8 +1,8 @@
 #pragma once
 
+#include "node/node.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/api/encode.h"
-#include "node/node.h"
 
 namespace strata::rpc {
 

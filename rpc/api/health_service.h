@@ -1,9 +1,9 @@
 #pragma once
 
+#include "node/node.h"
 #include "node/proto/health.pb.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
-#include "node/node.h"
 
 namespace strata::rpc {
 

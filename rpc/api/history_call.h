@@ -11,8 +11,8 @@
 #include "base/types.h"
 #include "base/wire_fields.h"
 #include "engine/history/change_selection.h"
-#include "engine/stamp.h"
 #include "engine/history/time_bounds.h"
+#include "engine/stamp.h"
 #include "rpc/api/etcd_fields.h"
 
 // The gRPC methods behind a Client's RevisionAt, History and Changes; see

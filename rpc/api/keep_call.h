@@ -12,8 +12,8 @@
 #include "strata/erase.h"
 #include "strata/keep.h"
 
-// The gRPC methods for kept history; see node/proto/strata.proto. A decoder refuses
-// a malformed message with InvalidArgument.
+// The gRPC methods for kept history; see node/proto/strata.proto. A decoder
+// refuses a malformed message with InvalidArgument.
 namespace strata::rpc {
 
 // These two take a KeepRule.

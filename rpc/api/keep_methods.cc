@@ -5,8 +5,8 @@
 
 #include "engine/history/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
-#include "rpc/api/keep_call.h"
 #include "node/keeper.h"
+#include "rpc/api/keep_call.h"
 
 namespace strata::rpc {
 namespace {

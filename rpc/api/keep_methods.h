@@ -2,8 +2,8 @@
 
 #include <vector>
 
-#include "rpc/api/unary.h"
 #include "node/node.h"
+#include "rpc/api/unary.h"
 
 namespace strata::rpc {
 

@@ -5,10 +5,10 @@
 #include <string>
 #include <utility>
 
-#include "rpc/api/diff_call.h"
 #include "node/common/errors.h"
 #include "node/limits/load/budgeted_reads.h"
 #include "node/limits/load/diff_reads.h"
+#include "rpc/api/diff_call.h"
 
 namespace strata::rpc {
 namespace {
@@ -44,8 +44,8 @@ std::string EncodeDiffPage(const node::DiffPage& page) {
 }  // namespace
 
 void AnswerDiff(node::Node* node, node::ReadPool* pool,
-                const node::Credentials& credentials,
-                std::string_view request, const Reply& reply) {
+                const node::Credentials& credentials, std::string_view request,
+                const Reply& reply) {
   const auto diff = ToDiffRequest(request, credentials.budget);
   if (!diff.ok()) return reply(diff.status());
   StatusOr<node::Access> access = node->auth()->AccessOf(credentials);

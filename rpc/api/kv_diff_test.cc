@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include "node/limits/load/budget.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/api/diff_call.h"
 #include "rpc/testing/member_testing.h"
-#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 namespace {

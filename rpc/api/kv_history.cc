@@ -18,15 +18,15 @@
 #include "engine/read/stamps.h"
 #include "engine/stamp.h"
 #include "engine/store/pinned_reader.h"
+#include "node/common/errors.h"
+#include "node/limits/load/budget.h"
 #include "node/proto/kv.pb.h"
+#include "node/state/convert.h"
 #include "rpc/api/deadline_call.h"
 #include "rpc/api/encode.h"
 #include "rpc/api/header.h"
 #include "rpc/api/keep_call.h"
 #include "rpc/api/method_table.h"
-#include "node/common/errors.h"
-#include "node/limits/load/budget.h"
-#include "node/state/convert.h"
 
 namespace strata::rpc {
 namespace {
@@ -290,9 +290,9 @@ RangeRequest WithOwnFields(const etcdserverpb::RangeRequest& request) {
 }
 
 StatusOr<node::Access> AccessToHistory(node::Node* node,
-                                         const node::Credentials& credentials,
-                                         std::string_view method,
-                                         const HistoryCall& call) {
+                                       const node::Credentials& credentials,
+                                       std::string_view method,
+                                       const HistoryCall& call) {
   ASSIGN_OR_RETURN(node::Access access, node->auth()->AccessOf(credentials));
   const MethodInfo& info = DescribeMethod(method);
   if (info.Has(kIgnoresRange)) return access;

@@ -3,10 +3,10 @@
 #include <string_view>
 #include <vector>
 
-#include "rpc/api/history_call.h"
-#include "rpc/api/unary.h"
 #include "node/limits/load/read_pool.h"
 #include "node/node.h"
+#include "rpc/api/history_call.h"
+#include "rpc/api/unary.h"
 
 namespace strata::rpc {
 

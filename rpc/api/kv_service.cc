@@ -14,9 +14,17 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "engine/errors.h"
-#include "engine/store/own_compares.h"
 #include "engine/store/key_with_deadline.h"
+#include "engine/store/own_compares.h"
 #include "engine/store/pinned_reader.h"
+#include "node/common/errors.h"
+#include "node/limits/load/budgeted_reads.h"
+#include "node/limits/load/call_origin.h"
+#include "node/state/convert.h"
+#include "node/state/count_guard.h"
+#include "node/state/validate.h"
+#include "node/stats/describe_request.h"
+#include "node/stats/request_times.h"
 #include "rpc/api/after_expiry.h"
 #include "rpc/api/deadline_call.h"
 #include "rpc/api/diff_call.h"
@@ -26,14 +34,6 @@
 #include "rpc/api/kv_write.h"
 #include "rpc/api/local_copy.h"
 #include "rpc/api/propose.h"
-#include "node/common/errors.h"
-#include "node/limits/load/budgeted_reads.h"
-#include "node/limits/load/call_origin.h"
-#include "node/state/convert.h"
-#include "node/state/count_guard.h"
-#include "node/state/validate.h"
-#include "node/stats/describe_request.h"
-#include "node/stats/request_times.h"
 
 namespace strata::rpc {
 namespace {
@@ -110,8 +110,7 @@ uint64_t ComparedKeys(const engine::Store& store,
 
 // Only before proposing: members with different limits must apply an entry
 // alike.
-Status CheckComparedKeys(node::Node* node,
-                         const node::Credentials& credentials,
+Status CheckComparedKeys(node::Node* node, const node::Credentials& credentials,
                          const etcdserverpb::TxnRequest& txn, uint64_t max) {
   const bool fits = max == 0 || ComparedKeys(*node->store(), txn) <= max;
   if (fits && !node::HasCountGuard(txn)) return Status::Ok();
@@ -126,9 +125,9 @@ Status CheckComparedKeys(node::Node* node,
       std::to_string(max) + "; compare smaller ranges)");
 }
 
-StatusOr<node::Access> AccessToRead(
-    node::Node* node, const node::Credentials& credentials,
-    const etcdserverpb::RangeRequest& request) {
+StatusOr<node::Access> AccessToRead(node::Node* node,
+                                    const node::Credentials& credentials,
+                                    const etcdserverpb::RangeRequest& request) {
   ASSIGN_OR_RETURN(node::Access access, node->auth()->AccessOf(credentials));
   RETURN_IF_ERROR(
       access.CheckRead({.key = request.key(), .end = request.range_end()}));

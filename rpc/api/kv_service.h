@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/limits.h"
-#include "node/proto/rpc.pb.h"
-#include "rpc/api/unary.h"
 #include "node/limits/load/read_pool.h"
 #include "node/node.h"
+#include "node/proto/rpc.pb.h"
+#include "rpc/api/unary.h"
 
 namespace strata::rpc {
 

@@ -4,10 +4,10 @@
 #include <utility>
 #include <variant>
 
-#include "rpc/api/encode.h"
-#include "rpc/api/header.h"
 #include "node/limits/load/budgeted_reads.h"
 #include "node/state/convert.h"
+#include "rpc/api/encode.h"
+#include "rpc/api/header.h"
 
 namespace strata::rpc {
 namespace {

@@ -2,10 +2,10 @@
 
 #include <memory>
 
-#include "node/proto/raft_internal.pb.h"
-#include "rpc/api/unary.h"
 #include "node/limits/load/read_pool.h"
 #include "node/node.h"
+#include "node/proto/raft_internal.pb.h"
+#include "rpc/api/unary.h"
 
 namespace strata::rpc {
 

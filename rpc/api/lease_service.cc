@@ -9,10 +9,10 @@
 
 #include "base/mutex.h"
 #include "engine/errors.h"
+#include "node/limits/load/budget.h"
 #include "rpc/api/header.h"
 #include "rpc/api/local_copy.h"
 #include "rpc/api/propose.h"
-#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 namespace {

@@ -3,10 +3,10 @@
 #include <string>
 #include <vector>
 
+#include "node/node.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
-#include "node/node.h"
 
 namespace strata::rpc {
 
@@ -33,8 +33,8 @@ class LeaseService {
 
 // Returns Node::Leases(), or fails unless the caller may read all keys of all
 // leases.
-StatusOr<std::vector<LeaseId>> ListLeases(
-    node::Node* node, const node::Credentials& credentials);
+StatusOr<std::vector<LeaseId>> ListLeases(node::Node* node,
+                                          const node::Credentials& credentials);
 
 // Lease.LeaseKeepAlive: each request renews a lease and gets a response, in
 // order, with the new TTL. A TTL of 0 means that the lease and its keys no

@@ -4,18 +4,17 @@
 #include <utility>
 
 #include "base/long_step.h"
+#include "node/state/alarms.h"
+#include "node/stats/status_extension.h"
 #include "rpc/api/header.h"
 #include "rpc/api/health_service.h"
 #include "rpc/api/propose.h"
-#include "node/state/alarms.h"
-#include "node/stats/status_extension.h"
 #include "strata/version.h"
 
 namespace strata::rpc {
 namespace {
 
-void FillAlarm(const node::AlarmRecord& alarm,
-               etcdserverpb::AlarmMember* out) {
+void FillAlarm(const node::AlarmRecord& alarm, etcdserverpb::AlarmMember* out) {
   out->set_memberid(alarm.member.value());
   out->set_alarm(static_cast<etcdserverpb::AlarmType>(alarm.type));
 }
@@ -118,7 +117,7 @@ void MaintenanceService::Alarm(const node::Credentials& credentials,
   const Level level = node_->level();
   if (request->action() == etcdserverpb::AlarmRequest::ACTIVATE &&
       !node::CanBeRaised({MemberId(request->memberid()), request->alarm()},
-                           node_->membership().cluster_version)) {
+                         node_->membership().cluster_version)) {
     return reply(AlarmAnswer(level, CurrentHeader(node_), {}));
   }
   auto* const proposal = NewRaftRequest(request);

@@ -2,9 +2,9 @@
 
 #include "base/logger.h"
 #include "base/loop.h"
+#include "node/node.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/api/unary.h"
-#include "node/node.h"
 
 namespace strata::rpc {
 

@@ -6,6 +6,9 @@
 #include <unordered_map>
 #include <utility>
 
+#include "node/common/base_call.h"
+#include "node/common/promote_call.h"
+#include "node/limits/tenants/fields.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/api/deadline_call.h"
 #include "rpc/api/diff_call.h"
@@ -13,12 +16,9 @@
 #include "rpc/api/etcd_fields.h"
 #include "rpc/api/history_call.h"
 #include "rpc/api/keep_call.h"
-#include "node/common/base_call.h"
-#include "node/common/promote_call.h"
-#include "node/limits/tenants/fields.h"
 
-// tests/library/proto/tables_test.cc fails for a message or a field of node/proto/ that
-// these tables lack.
+// tests/library/proto/tables_test.cc fails for a message or a field of
+// node/proto/ that these tables lack.
 namespace strata::rpc {
 namespace {
 

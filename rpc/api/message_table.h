@@ -14,8 +14,8 @@
 // thread-safe.
 namespace strata::rpc {
 
-// The fields of a request or response of node/proto/strata.proto, by the name in
-// MethodInfo::Messages. Returns nothing for any other name.
+// The fields of a request or response of node/proto/strata.proto, by the name
+// in MethodInfo::Messages. Returns nothing for any other name.
 std::optional<wire::Schema> FindSchema(std::string_view message);
 
 // Returns the protobuf descriptor of `method` if it is one of etcd's, or of the

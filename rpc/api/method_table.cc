@@ -20,7 +20,8 @@ constexpr uint32_t kReadsKeys =
     kRetry | kOnLearner | kOfKeys | kProxyCall | kConfined | kKeepsCache;
 constexpr std::array<std::string_view, 2> kNoRoutes = {};
 
-// tests/library/proto/tables_test.cc fails for a method of node/proto/ that is missing here.
+// tests/library/proto/tables_test.cc fails for a method of node/proto/ that is
+// missing here.
 // clang-format off
 constexpr MethodInfo kMethodTable[] = {
     {"/etcdserverpb.KV/Range", kCheckedLater, kRead,

@@ -102,7 +102,8 @@ struct MethodInfo {
   bool is_own() const { return path.starts_with("/strata."); }
 
   // The request and response types of a method. Only Strata's methods set them,
-  // because the server links no protobuf descriptors of node/proto/strata.proto.
+  // because the server links no protobuf descriptors of
+  // node/proto/strata.proto.
   struct Messages {
     // The names of the messages in that file.
     std::string_view request = {};

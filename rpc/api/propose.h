@@ -22,10 +22,9 @@ etcdserverpb::InternalRaftRequest* NewRaftRequest(Request* request) {
 }
 
 // Proposes `request` on behalf of the user of `credentials`.
-inline void ProposeAs(
-    const node::Credentials& credentials, node::Node* node,
-    etcdserverpb::InternalRaftRequest* request,
-    std::function<void(StatusOr<node::ApplyResult>)> reply) {
+inline void ProposeAs(const node::Credentials& credentials, node::Node* node,
+                      etcdserverpb::InternalRaftRequest* request,
+                      std::function<void(StatusOr<node::ApplyResult>)> reply) {
   Status named = node->auth()->NameCaller(credentials, request);
   if (!named.ok()) return reply(std::move(named));
   node->Propose(request, std::move(reply));

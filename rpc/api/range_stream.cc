@@ -11,15 +11,15 @@
 #include "base/mutex.h"
 #include "engine/key_value.h"
 #include "engine/store/pinned_reader.h"
+#include "node/expirer.h"
+#include "node/limits/load/budget.h"
+#include "node/limits/load/overdue_keys.h"
+#include "node/state/convert.h"
+#include "node/state/validate.h"
 #include "rpc/api/encode.h"
 #include "rpc/api/header.h"
 #include "rpc/api/local_copy.h"
 #include "rpc/api/unary.h"
-#include "node/limits/load/budget.h"
-#include "node/limits/load/overdue_keys.h"
-#include "node/expirer.h"
-#include "node/state/convert.h"
-#include "node/state/validate.h"
 
 namespace strata::rpc {
 namespace {
@@ -170,8 +170,7 @@ class RangeStream : public StreamHandler,
       reader_ = node_->store()->Pin();
       const std::optional<Timestamp> now = node_->expirer()->HideUntil();
       if (now.has_value() && request_.revision() <= 0)
-        overdue_.emplace(reader_.get(), node::FromProto(request_).range,
-                         *now);
+        overdue_.emplace(reader_.get(), node::FromProto(request_).range, *now);
     }
     if (!overdue_) return true;
     size_t work = kTurnWork;

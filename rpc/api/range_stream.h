@@ -3,9 +3,9 @@
 #include <memory>
 
 #include "base/loop.h"
-#include "rpc/api/stream.h"
 #include "node/limits/load/read_pool.h"
 #include "node/node.h"
+#include "rpc/api/stream.h"
 
 namespace strata::rpc {
 

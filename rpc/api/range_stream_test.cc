@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "rpc/testing/member_testing.h"
 #include "node/limits/load/budget.h"
+#include "rpc/testing/member_testing.h"
 
 namespace strata::rpc {
 namespace {

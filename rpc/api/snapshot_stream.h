@@ -2,8 +2,8 @@
 
 #include "base/logger.h"
 #include "base/loop.h"
-#include "rpc/api/stream.h"
 #include "node/node.h"
+#include "rpc/api/stream.h"
 
 namespace strata::rpc {
 

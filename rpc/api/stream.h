@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "rpc/api/admission.h"
 #include "node/auth/credentials.h"
+#include "rpc/api/admission.h"
 
 // A streaming method of the API without a transport: serialized messages come
 // in and go out until the call ends. See rpc/api/unary.h for unary calls.

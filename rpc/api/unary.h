@@ -42,10 +42,9 @@ std::string GrpcErrorText(const Status& status);
 // reply)`. The request lives on the arena. ParseRequest decodes it.
 template <typename Request, typename Serve>
 UnaryMethod MakeUnaryOf(const std::string& path, Serve serve) {
-  auto call = [serve = std::move(serve)](const node::Credentials& credentials,
-                                         std::string_view bytes,
-                                         google::protobuf::Arena* arena,
-                                         Reply reply) {
+  auto call = [serve = std::move(serve)](
+                  const node::Credentials& credentials, std::string_view bytes,
+                  google::protobuf::Arena* arena, Reply reply) {
     // Not Arena::Create, which in protobuf 3.21 leaves GetArena() null.
     auto* request = Request::default_instance().New(arena);
     if (Status parsed = ParseRequest(bytes, request); !parsed.ok()) {

@@ -11,13 +11,13 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "node/limits/callers/watcher_meter.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/api/encode_watch.h"
 #include "rpc/api/header.h"
 #include "rpc/api/history_call.h"
 #include "rpc/api/local_copy.h"
 #include "rpc/api/unary.h"
-#include "node/limits/callers/watcher_meter.h"
 
 namespace strata::rpc {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "base/limits.h"
 #include "engine/watch/watch_hub.h"
-#include "rpc/api/stream.h"
 #include "node/node.h"
+#include "rpc/api/stream.h"
 
 namespace strata::rpc {
 

@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "base/base64.h"
-#include "rpc/api/propose.h"
-#include "rpc/auth/login.h"
 #include "node/auth/logins.h"
 #include "node/common/errors.h"
+#include "rpc/api/propose.h"
+#include "rpc/auth/login.h"
 
 namespace strata::rpc {
 namespace {
@@ -62,13 +62,13 @@ void ProposeAuth(node::Node* node, const node::Credentials& credentials,
 template <typename Response, typename Request>
 UnaryMethod MakeLogged(node::Node* node, const std::string& name,
                        void (InternalRaftRequest::*set)(Request*)) {
-  return MakeUnaryOf<Request>(
-      "/etcdserverpb.Auth/" + name,
-      [node, set](const node::Credentials& credentials, Request* request,
-                  Reply reply) {
-        ProposeAuth<Response>(node, credentials, set, request,
-                              std::move(reply));
-      });
+  return MakeUnaryOf<Request>("/etcdserverpb.Auth/" + name,
+                              [node, set](const node::Credentials& credentials,
+                                          Request* request, Reply reply) {
+                                ProposeAuth<Response>(node, credentials, set,
+                                                      request,
+                                                      std::move(reply));
+                              });
 }
 
 Status CheckNewName(const std::string& name) {

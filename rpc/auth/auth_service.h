@@ -6,10 +6,10 @@
 
 #include "base/logger.h"
 #include "base/loop.h"
+#include "node/node.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/api/unary.h"
 #include "rpc/auth/failed_logins.h"
-#include "node/node.h"
 
 namespace strata::rpc {
 

@@ -5,9 +5,9 @@
 #include <string_view>
 #include <utility>
 
+#include "node/common/errors.h"
 #include "rpc/api/method_table.h"
 #include "rpc/auth/await_token.h"
-#include "node/common/errors.h"
 
 namespace strata::rpc {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <vector>
 
+#include "node/node.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
-#include "node/node.h"
 
 namespace strata::rpc {
 

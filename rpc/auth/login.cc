@@ -3,8 +3,8 @@
 #include <utility>
 #include <variant>
 
-#include "rpc/api/header.h"
 #include "node/common/errors.h"
+#include "rpc/api/header.h"
 
 namespace strata::rpc {
 

@@ -6,10 +6,10 @@
 
 #include "base/loop.h"
 #include "base/status.h"
-#include "node/proto/raft_internal.pb.h"
-#include "rpc/api/unary.h"
 #include "node/auth/auth_result.h"
 #include "node/node.h"
+#include "node/proto/raft_internal.pb.h"
+#include "rpc/api/unary.h"
 
 namespace strata::rpc {
 

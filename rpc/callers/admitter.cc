@@ -7,9 +7,9 @@
 #include "base/bytes.h"
 #include "base/wire.h"
 #include "engine/store/lease_table.h"
+#include "node/common/errors.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/monitor/sent_status.h"
-#include "node/common/errors.h"
 
 namespace strata::rpc {
 namespace {
@@ -110,8 +110,7 @@ std::optional<Status> Admitter::Admit(std::string_view request, bool waits,
   return Apply(verdict, call);
 }
 
-void Admitter::Delay(const Admitted& call,
-                     const node::Credentials& credentials,
+void Admitter::Delay(const Admitted& call, const node::Credentials& credentials,
                      std::function<void(const Decision&)> decided) {
   delayed_.Add({.account = call.identity.account.get(),
                 .charge = call.charge,

@@ -9,10 +9,10 @@
 
 #include "base/bytes.h"
 #include "base/wire.h"
-#include "node/proto/rpc.pb.h"
-#include "rpc/api/message_table.h"
 #include "node/cluster/rejoin/recovery_call.h"
 #include "node/limits/tenants/limit.h"
+#include "node/proto/rpc.pb.h"
+#include "rpc/api/message_table.h"
 
 namespace strata::rpc {
 namespace {
@@ -246,8 +246,7 @@ void AuditRecord::AddOwnValue(const wire::FieldInfo& field,
   }
 }
 
-void AuditRecord::AddLimits(std::string_view name,
-                            const node::Limits& limits) {
+void AuditRecord::AddLimits(std::string_view name, const node::Limits& limits) {
   if (limits == node::Limits()) return;
   using Numbers = std::initializer_list<std::pair<const char*, uint64_t>>;
   const auto add = [this](const char* kind, const std::string& of,

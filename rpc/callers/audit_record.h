@@ -8,12 +8,12 @@
 #include "base/status.h"
 #include "base/wire.h"
 #include "base/wire_fields.h"
-#include "rpc/callers/audit_log.h"
-#include "rpc/callers/call_kind.h"
 #include "node/auth/credentials.h"
 #include "node/limits/callers/account.h"
 #include "node/limits/callers/ledger.h"
 #include "node/limits/tenants/limit.h"
+#include "rpc/callers/audit_log.h"
+#include "rpc/callers/call_kind.h"
 
 namespace strata::rpc {
 

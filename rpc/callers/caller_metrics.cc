@@ -42,7 +42,7 @@ Families::Labels LabelOf(std::string_view caller) {
 }
 
 void AddHeld(const char* name, const char* help,
-             uint64_t node::CallerUsage::*held,
+             uint64_t node::CallerUsage::* held,
              const std::vector<node::CallerUsage>& callers, Families* out) {
   out->Family(name, help, MetricType::kGauge);
   for (const node::CallerUsage& usage : callers) {

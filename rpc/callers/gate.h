@@ -8,10 +8,10 @@
 #include "base/limits.h"
 #include "base/logger.h"
 #include "base/loop.h"
+#include "node/node.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
 #include "rpc/http/handler.h"
-#include "node/node.h"
 
 namespace strata::rpc {
 

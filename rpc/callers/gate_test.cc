@@ -11,11 +11,11 @@
 
 #include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"
+#include "node/limits/callers/ledger.h"
+#include "node/limits/tenants/usage.h"
 #include "rpc/callers/admitter.h"
 #include "rpc/callers/audit_log.h"
 #include "rpc/testing/member_testing.h"
-#include "node/limits/callers/ledger.h"
-#include "node/limits/tenants/usage.h"
 
 namespace strata::rpc {
 namespace {

@@ -68,8 +68,7 @@ Identity CallerIdentifier::LookUp(const node::Credentials& credentials,
         auth_->store().AccessOf({.user = caller->user, .revision = UINT64_MAX});
     identity.is_root = access.limited() && access.CheckRoot().ok();
   } else if (!credentials.peer_certificate.empty()) {
-    name.append(node::kCertificateCaller)
-        .append(credentials.peer_certificate);
+    name.append(node::kCertificateCaller).append(credentials.peer_certificate);
   } else {
     name.append(node::kHostCaller).append(host);
   }

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "base/testing/sim_loop.h"
-#include "rpc/callers/caller_metrics.h"
 #include "node/limits/callers/account.h"
+#include "rpc/callers/caller_metrics.h"
 
 namespace strata::node {
 namespace {

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "rpc/api/forwarding_sink.h"
 #include "node/limits/callers/watcher_meter.h"
+#include "rpc/api/forwarding_sink.h"
 
 namespace strata::rpc {
 namespace {

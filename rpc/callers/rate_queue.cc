@@ -45,8 +45,7 @@ bool RateQueue::TryToQueue(Request* request) {
   return true;
 }
 
-void RateQueue::WakeAfter(Duration delay,
-                          const node::CallerAccount* account) {
+void RateQueue::WakeAfter(Duration delay, const node::CallerAccount* account) {
   const Time at = loop_->Now() + delay;
   Time& wake_at = callers_.at(account).wake_at;
   if (wake_at <= at) return;

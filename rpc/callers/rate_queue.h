@@ -31,7 +31,7 @@ class RateQueue {
   struct Request {
     node::CallerAccount* account = nullptr;
     node::Charge charge = {};
-    Duration timeout = Duration::max();          // the client's
+    Duration timeout = Duration::max();        // the client's
     const node::CallBudget* budget = nullptr;  // says if the client has gone
     // Gets the final verdict, or nothing if the client has gone. Called once,
     // on any thread. The pointers above are valid until then.

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/etcd_errors.h"
-#include "rpc/channel/refusals.h"
 #include "rpc/api/method_table.h"
+#include "rpc/channel/refusals.h"
 
 namespace strata::client {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "base/wire.h"
 #include "engine/key_value.h"
-#include "engine/store/own_compares.h"
 #include "engine/stamp.h"
+#include "engine/store/own_compares.h"
 #include "engine/store/ttl.h"
 #include "rpc/api/deadline_call.h"
 
@@ -132,8 +132,8 @@ Status Read(std::string_view message, const Pin& pin,
   return CheckKeyValues(result->prev);
 }
 
-// No request is nested more deeply (library/db/txn_shape.h), so no valid response is.
-// Without a limit, a response could overflow the stack.
+// No request is nested more deeply (library/db/txn_shape.h), so no valid
+// response is. Without a limit, a response could overflow the stack.
 constexpr int kResponseDepthMax = 256;
 
 Status Read(std::string_view message, const Pin& pin, TxnResult* result,

@@ -7,8 +7,8 @@
 
 #include "engine/key_value.h"
 #include "engine/store/txn_writes.h"
-#include "node/proto/rpc.pb.h"
 #include "node/common/message_text.h"
+#include "node/proto/rpc.pb.h"
 
 // Compares the codec with the protobuf library, as the reference.
 namespace strata::client {

@@ -14,8 +14,8 @@
 #include "rpc/net/endpoint.h"
 
 // The interface between a channel's routing and retry logic and the network.
-// Http2Connection is the real implementation; tests/correctness/sim has one for a simulated
-// network. Everything here is bound to one loop.
+// Http2Connection is the real implementation; tests/correctness/sim has one for
+// a simulated network. Everything here is bound to one loop.
 namespace strata::client {
 
 // A call's request headers. Borrowed while the call starts.

@@ -6,9 +6,9 @@
 
 #include "base/etcd_errors.h"
 #include "base/wire.h"
-#include "rpc/channel/refusals.h"
-#include "rpc/channel/codec.h"
 #include "engine/errors.h"
+#include "rpc/channel/codec.h"
+#include "rpc/channel/refusals.h"
 
 namespace strata::client {
 namespace {

@@ -5,11 +5,11 @@
 
 #include "base/etcd_errors.h"
 #include "base/wire.h"
-#include "rpc/channel/refusals.h"
-#include "rpc/channel/codec.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
 #include "rpc/api/history_call.h"
+#include "rpc/channel/codec.h"
+#include "rpc/channel/refusals.h"
 
 namespace strata::client {
 namespace {

@@ -17,9 +17,9 @@
 #include "base/lifetime.h"
 #include "base/status.h"
 #include "base/types.h"
+#include "engine/stamp.h"
 #include "rpc/channel/channel.h"
 #include "rpc/channel/stream_opener.h"
-#include "engine/stamp.h"
 #include "strata/record.h"
 
 namespace strata::client {

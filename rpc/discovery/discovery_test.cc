@@ -9,7 +9,8 @@ namespace strata::discovery {
 namespace {
 
 // An in-memory registry that can be unavailable for some calls. It covers cases
-// that are hard to produce with the real ones of tests/server/e2e/discovery_test.py.
+// that are hard to produce with the real ones of
+// tests/server/e2e/discovery_test.py.
 class MemoryRegistry : public Registry {
  public:
   StatusOr<std::vector<Row>> Range(const std::string& key,

@@ -1,10 +1,10 @@
 #include <utility>
 
-#include "rpc/channel/channel.h"
-#include "rpc/discovery/discovery.h"
-#include "rpc/channel/login.h"
-#include "rpc/channel/codec.h"
 #include "engine/key_value.h"
+#include "rpc/channel/channel.h"
+#include "rpc/channel/codec.h"
+#include "rpc/channel/login.h"
+#include "rpc/discovery/discovery.h"
 
 // The registry in another cluster: a client of etcd's API.
 namespace strata::discovery {

@@ -5,9 +5,9 @@
 
 #include "base/loop.h"
 #include "base/status.h"
+#include "node/auth/credentials.h"
 #include "rpc/api/admission.h"
 #include "rpc/http/handler.h"
-#include "node/auth/credentials.h"
 
 namespace strata::rpc {
 

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "node/limits/load/budget.h"
 #include "rpc/api/method_table.h"
 #include "rpc/gateway/async_semaphore.h"
 #include "rpc/gateway/call_settings.h"
@@ -16,7 +17,6 @@
 #include "rpc/gateway/stream_exchange.h"
 #include "rpc/http/text.h"
 #include "rpc/net/io_pool.h"
-#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 namespace {
@@ -196,8 +196,8 @@ class UnaryExchange : public HttpHandler {
       : place_(std::move(place)),
         request_(std::move(request)),
         sink_(std::move(sink)),
-        budget_(std::make_shared<node::CallBudget>(request_.account,
-                                                     kJsonCost)) {}
+        budget_(
+            std::make_shared<node::CallBudget>(request_.account, kJsonCost)) {}
 
   bool OnBody(std::string_view bytes) override {
     if (!refused_.ok()) return true;

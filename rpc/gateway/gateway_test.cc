@@ -6,9 +6,9 @@
 #include <mutex>
 #include <string>
 
+#include "node/limits/load/budget.h"
 #include "rpc/api/method_table.h"
 #include "rpc/testing/member_testing.h"
-#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 namespace {

@@ -8,9 +8,9 @@
 
 #include "base/loop.h"
 #include "base/status.h"
+#include "node/limits/load/budget.h"
 #include "rpc/grpc/message_reader.h"
 #include "rpc/grpc/out_queue.h"
-#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 

@@ -6,8 +6,8 @@
 
 #include "base/limits.h"
 #include "base/loop.h"
-#include "rpc/api/admission.h"
 #include "node/limits/load/budget.h"
+#include "rpc/api/admission.h"
 
 namespace strata::rpc {
 

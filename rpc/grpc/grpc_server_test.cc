@@ -21,9 +21,9 @@
 #include <utility>
 #include <vector>
 
+#include "node/limits/load/call_origin.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/testing/listening_testing.h"
-#include "node/limits/load/call_origin.h"
 
 namespace strata::rpc {
 namespace {

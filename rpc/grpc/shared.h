@@ -10,6 +10,7 @@
 
 #include "base/loop/idle_poll.h"
 #include "base/status.h"
+#include "node/limits/load/budget.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
 #include "rpc/grpc/grpc_options.h"
@@ -17,7 +18,6 @@
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/node_loops.h"
 #include "rpc/net/socket.h"
-#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 

@@ -79,14 +79,14 @@ class StalledDiskTest : public testing::Test {
     options.btree.initial_mmap_bytes = 1 << 20;
     options.wal_segment_bytes = 1 << 20;
     auto node = node::Node::Open(options, {.env = &env_,
-                                             .loop = &loop_,
-                                             .flusher = flusher_.get(),
-                                             // No zero filling, whose syncs
-                                             // would be stalled too.
-                                             .background = nullptr,
-                                             .watch_feeder = worker_.get(),
-                                             .logger = Logger::Null(),
-                                             .on_fatal = nullptr});
+                                           .loop = &loop_,
+                                           .flusher = flusher_.get(),
+                                           // No zero filling, whose syncs
+                                           // would be stalled too.
+                                           .background = nullptr,
+                                           .watch_feeder = worker_.get(),
+                                           .logger = Logger::Null(),
+                                           .on_fatal = nullptr});
     ASSERT_TRUE(node.ok()) << node.status();
     node_ = std::move(*node);
     services_ =

@@ -16,12 +16,12 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "base/status.h"
+#include "node/limits/load/call_origin.h"
 #include "rpc/grpc/call.h"
 #include "rpc/grpc/connection.h"
 #include "rpc/grpc/poller_turns.h"
 #include "rpc/grpc/shared.h"
 #include "rpc/grpc/unary_call.h"
-#include "node/limits/load/call_origin.h"
 
 namespace strata::rpc {
 

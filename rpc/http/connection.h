@@ -9,13 +9,13 @@
 #include <string_view>
 #include <vector>
 
+#include "node/limits/load/budget.h"
 #include "rpc/http/exchange.h"
 #include "rpc/http/handler.h"
 #include "rpc/http/request_parser.h"
 #include "rpc/http/server.h"
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/io_thread.h"
-#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 

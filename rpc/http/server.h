@@ -8,12 +8,12 @@
 
 #include "base/loop.h"
 #include "base/status.h"
+#include "node/limits/load/budget.h"
 #include "rpc/http/handler.h"
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/io_thread.h"
 #include "rpc/net/listener.h"
 #include "rpc/net/socket.h"
-#include "node/limits/load/budget.h"
 
 namespace strata::rpc {
 

@@ -5,8 +5,8 @@
 #include <variant>
 
 #include "engine/key_value.h"
-#include "rpc/api/propose.h"
 #include "node/common/errors.h"
+#include "rpc/api/propose.h"
 
 namespace strata::rpc {
 namespace {
@@ -208,18 +208,17 @@ void Claim::DeleteKey() {
   txn->add_success()->mutable_request_delete_range()->set_key(key_);
   deps_.node->auth()->NameRoot(request.get());
   InternalRaftRequest* const borrowed = request.get();
-  deps_.node->Propose(
-      borrowed, [self = shared_from_this(),
-                 request](const StatusOr<node::ApplyResult>& result) {
-        // The claim was reported as failed, so its key must be deleted.
-        if (result.status().reason() == Reason::kTooManyRequests) {
-          self->deps_.loop->After(kRetryPause, [self] { self->DeleteKey(); });
-          return;
-        }
-        // Retry if users or roles changed while the proposal was in flight.
-        if (result.status().reason() != Reason::kAuthOldRevision) return;
-        self->deps_.loop->Post([self] { self->DeleteKey(); });
-      });
+  deps_.node->Propose(borrowed, [self = shared_from_this(), request](
+                                    const StatusOr<node::ApplyResult>& result) {
+    // The claim was reported as failed, so its key must be deleted.
+    if (result.status().reason() == Reason::kTooManyRequests) {
+      self->deps_.loop->After(kRetryPause, [self] { self->DeleteKey(); });
+      return;
+    }
+    // Retry if users or roles changed while the proposal was in flight.
+    if (result.status().reason() != Reason::kAuthOldRevision) return;
+    self->deps_.loop->Post([self] { self->DeleteKey(); });
+  });
 }
 
 Reply AsOwnClient(Reply reply) {

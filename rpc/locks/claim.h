@@ -8,10 +8,10 @@
 #include "base/loop.h"
 #include "base/status.h"
 #include "node/common/lock_queue.h"
+#include "node/node.h"
 #include "rpc/api/header.h"
 #include "rpc/api/unary.h"
 #include "rpc/locks/event_reader.h"
-#include "node/node.h"
 
 namespace strata::rpc {
 

@@ -2,13 +2,13 @@
 
 #include <utility>
 
-#include "node/common/lock_queue.h"
 #include "engine/key_value.h"
+#include "node/common/errors.h"
+#include "node/common/lock_queue.h"
 #include "rpc/api/local_copy.h"
 #include "rpc/api/propose.h"
 #include "rpc/locks/lock_service.h"
 #include "rpc/locks/long_call.h"
-#include "node/common/errors.h"
 
 namespace strata::rpc {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <utility>
 
+#include "node/common/errors.h"
 #include "rpc/api/propose.h"
 #include "rpc/locks/long_call.h"
-#include "node/common/errors.h"
 
 namespace strata::rpc {
 

@@ -15,9 +15,8 @@ namespace strata::rpc {
 // function is called when the call ends, even without a response, since the
 // client may have disconnected.
 template <typename Request>
-using LongCall =
-    std::function<std::function<void()>(const node::Credentials& credentials,
-                                        const Request& request, Reply reply)>;
+using LongCall = std::function<std::function<void()>(
+    const node::Credentials& credentials, const Request& request, Reply reply)>;
 
 // Handles a call with one request and one response that may take long.
 template <typename Request>

@@ -5,11 +5,11 @@
 
 #include "base/bytes.h"
 #include "base/strings.h"
-#include "rpc/members/members_json.h"
-#include "rpc/peer/identity.h"
 #include "node/directory/identity.h"
 #include "node/directory/member_level.h"
 #include "node/state/cluster.h"
+#include "rpc/members/members_json.h"
+#include "rpc/peer/identity.h"
 
 namespace strata::rpc::peer {
 namespace {
@@ -46,8 +46,8 @@ std::vector<std::string> OthersUrls(const JoinRequest& request) {
 }
 
 StatusOr<node::ExistingCluster> FetchMembers(HttpClient* client,
-                                               const std::string& url,
-                                               Duration timeout) {
+                                             const std::string& url,
+                                             Duration timeout) {
   ASSIGN_OR_RETURN(const HttpResponse response,
                    Get(client, url, "/members", timeout));
   ASSIGN_OR_RETURN(snapshot::Membership membership,
@@ -67,9 +67,8 @@ StatusOr<node::ExistingCluster> FetchMembers(HttpClient* client,
 }
 
 StatusOr<node::ExistingCluster> FetchCluster(HttpClient* client,
-                                               const JoinRequest& request,
-                                               Duration timeout,
-                                               Logger* logger) {
+                                             const JoinRequest& request,
+                                             Duration timeout, Logger* logger) {
   for (const std::string& url : OthersUrls(request)) {
     auto found = FetchMembers(client, url, timeout);
     if (found.ok()) return found;

@@ -7,9 +7,9 @@
 
 #include "base/logger.h"
 #include "base/status.h"
+#include "node/node.h"
 #include "rpc/http/client.h"
 #include "rpc/members/names.h"
-#include "node/node.h"
 #include "strata/level.h"
 
 // How a new member finds its cluster, and how a cluster probes a new member.

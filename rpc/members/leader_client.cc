@@ -10,11 +10,11 @@
 #include "base/etcd_errors.h"
 #include "base/time_text.h"
 #include "base/wire.h"
+#include "node/common/errors.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/members/join.h"
 #include "rpc/members/member_routes.h"
 #include "rpc/members/members_json.h"
-#include "node/common/errors.h"
 
 namespace strata::rpc::peer {
 namespace {
@@ -39,9 +39,8 @@ class HttpLeaderClient : public node::LeaderClient {
   void PromoteMember(
       MemberId leader, const node::Promotion& promotion,
       std::function<void(StatusOr<snapshot::Membership>)> reply) override;
-  void HashKv(
-      MemberId member, Revision revision,
-      std::function<void(StatusOr<node::MemberHash>)> reply) override {
+  void HashKv(MemberId member, Revision revision,
+              std::function<void(StatusOr<node::MemberHash>)> reply) override {
     SlowHashKv(member, revision, Duration::zero(), std::move(reply));
   }
   void SlowHashKv(
@@ -242,8 +241,7 @@ void HttpLeaderClient::ReadClock(
 }
 
 void HttpLeaderClient::Release(
-    MemberId member,
-    std::function<void(StatusOr<node::MemberRelease>)> reply) {
+    MemberId member, std::function<void(StatusOr<node::MemberRelease>)> reply) {
   std::vector<std::string> urls = transport_->UrlsOf(member);
   FetchRequest request;
   request.path = "/version";
@@ -327,8 +325,7 @@ Status CheckInitialHashes(node::Node* node, HttpClient* client,
   return Status::Ok();
 }
 
-std::unique_ptr<node::LeaderClient> NewLeaderClient(
-    PeerTransport* transport) {
+std::unique_ptr<node::LeaderClient> NewLeaderClient(PeerTransport* transport) {
   return std::make_unique<HttpLeaderClient>(transport);
 }
 

@@ -2,8 +2,8 @@
 
 #include <memory>
 
-#include "rpc/peer/transport.h"
 #include "node/node.h"
+#include "rpc/peer/transport.h"
 
 namespace strata::rpc::peer {
 
@@ -18,8 +18,7 @@ void AskHashKv(HttpClient* client, ClusterId cluster,
 
 // Before this member takes part, compares its HashKV with all members that
 // respond. A mismatch is FailedPrecondition, with etcd's text. Blocks.
-Status CheckInitialHashes(node::Node* node, HttpClient* client,
-                          Logger* logger);
+Status CheckInitialHashes(node::Node* node, HttpClient* client, Logger* logger);
 
 // Returns a client for the leader's peer port (member_routes.h, or etcd's).
 // `transport` supplies the URLs and outlives the client. Thread-safe.

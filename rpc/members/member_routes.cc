@@ -7,12 +7,12 @@
 #include "base/bytes.h"
 #include "base/numbers.h"
 #include "base/wire.h"
+#include "node/common/errors.h"
+#include "node/keeper.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/api/admission.h"
 #include "rpc/http/text.h"
 #include "rpc/members/members_json.h"
-#include "node/common/errors.h"
-#include "node/keeper.h"
 
 namespace strata::rpc::peer {
 namespace {
@@ -154,8 +154,7 @@ bool ParseTimeToLive(std::string_view body,
   return found && reader.ok();
 }
 
-HttpResponse TimeToLiveAnswer(int64_t id,
-                              const node::LeaseDescription& lease) {
+HttpResponse TimeToLiveAnswer(int64_t id, const node::LeaseDescription& lease) {
   etcdserverpb::LeaseTimeToLiveResponse response;
   response.mutable_header();
   response.set_id(id);

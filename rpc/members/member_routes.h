@@ -3,8 +3,8 @@
 #include <string_view>
 #include <vector>
 
-#include "rpc/http/handler.h"
 #include "node/node.h"
+#include "rpc/http/handler.h"
 
 namespace strata::rpc::peer {
 

@@ -6,12 +6,12 @@
 #include <optional>
 
 #include "base/bytes.h"
+#include "node/directory/identity.h"
 #include "rpc/http/server.h"
 #include "rpc/members/join.h"
 #include "rpc/members/leader_client.h"
 #include "rpc/members/members_json.h"
 #include "rpc/peer/transport.h"
-#include "node/directory/identity.h"
 
 namespace strata::rpc::peer {
 namespace {
@@ -216,8 +216,7 @@ TEST_F(JoinTest, AnAddedMemberMustNotFoundACluster) {
 }
 
 TEST_F(JoinTest, AFounderIsRefusedOnlyIfTheClusterHasRemovedIt) {
-  cluster_id_ =
-      HexId(node::MakeClusterId({MemberId(7), MemberId(2)}).value());
+  cluster_id_ = HexId(node::MakeClusterId({MemberId(7), MemberId(2)}).value());
   members_ = R"([{"id":7,"peerURLs":["http://a:1"],"name":"a"}])";
   EXPECT_EQ(CheckNotStartedBefore(client_.get(), request_), Status::Ok());
   members_ = R"([{"id":7,"peerURLs":["http://a:1"],"name":"a",)"

@@ -115,8 +115,8 @@ HttpRoute RejoinDisabledRoute(node::Node* node) {
         reply(JsonResponse(Encode(node::rejoin::DescribeNode(*node))));
       },
       [](const Application&, bool, const HttpReply& reply) {
-        reply(JsonResponse(Encode(
-            StatusOr<Admission>(node::rejoin::RejoinDisabledError()))));
+        reply(JsonResponse(
+            Encode(StatusOr<Admission>(node::rejoin::RejoinDisabledError()))));
       });
 }
 

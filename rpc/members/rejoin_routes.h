@@ -4,11 +4,11 @@
 #include <string_view>
 #include <vector>
 
-#include "rpc/http/client.h"
-#include "rpc/http/handler.h"
-#include "node/node.h"
 #include "node/cluster/rejoin/protocol.h"
 #include "node/cluster/rejoin/rejoin.h"
+#include "node/node.h"
+#include "rpc/http/client.h"
+#include "rpc/http/handler.h"
 
 // node/cluster/rejoin/protocol.h over the peer port. Thread-safe.
 namespace strata::rpc::peer {

@@ -11,9 +11,9 @@
 #include "base/histogram.h"
 #include "base/logger.h"
 #include "base/loop.h"
+#include "node/stats/slow_log.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
-#include "node/stats/slow_log.h"
 #include "strata/level.h"
 
 namespace strata::rpc {

@@ -13,11 +13,11 @@
 #include "engine/history/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
 #include "node/proto/rpc.pb.h"
+#include "node/quota_room.h"
+#include "node/stats/request_times.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/monitor/metric_families.h"
 #include "rpc/monitor/peer_metrics.h"
-#include "node/quota_room.h"
-#include "node/stats/request_times.h"
 
 namespace strata::rpc {
 namespace {
@@ -169,8 +169,7 @@ void AddDurations(const node::RequestTimes& times, const CallObserver* calls,
   }
 }
 
-void AddKeys(const engine::StoreStats& store, node::Node* node,
-             Families* out) {
+void AddKeys(const engine::StoreStats& store, node::Node* node, Families* out) {
   const std::pair<const char*, uint64_t> counts[] = {{"range", store.ranges},
                                                      {"put", store.puts},
                                                      {"delete", store.deletes},
@@ -218,8 +217,7 @@ void AddKeys(const engine::StoreStats& store, node::Node* node,
                  "Latency of Maintenance.HashKV.", store.hash_revision);
 }
 
-void AddDisk(const node::NodeStats& stats, node::Node* node,
-             Families* out) {
+void AddDisk(const node::NodeStats& stats, node::Node* node, Families* out) {
   const engine::BackendSizes sizes = node->store()->Sizes();
   out->Histogram("etcd_disk_wal_fsync_duration_seconds",
                  "Latency of writing and syncing a batch of WAL entries.",
@@ -366,8 +364,7 @@ void AddFeatures(const std::vector<FeatureGate>& features, Families* out) {
   }
 }
 
-void AddStorageSettings(const node::StorageSettings& settings,
-                        Families* out) {
+void AddStorageSettings(const node::StorageSettings& settings, Families* out) {
   out->Family("strata_storage_settings",
               "Always 1; the labels are the storage options in force.",
               MetricType::kGauge);
@@ -381,8 +378,7 @@ void AddStorageSettings(const node::StorageSettings& settings,
                   {"mlock", settings.mlock}});
 }
 
-void AddOurOwn(const node::NodeStats& stats, node::Node* node,
-               Families* out) {
+void AddOurOwn(const node::NodeStats& stats, node::Node* node, Families* out) {
   AddStorageSettings(node->storage_settings(), out);
   const engine::ScrubStats scrub = node->store()->scrub_stats();
   out->Gauge("strata_tail_bytes",

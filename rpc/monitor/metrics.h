@@ -4,12 +4,12 @@
 #include <string>
 #include <vector>
 
+#include "node/node.h"
 #include "rpc/monitor/call_stats.h"
 #include "rpc/monitor/client_requests.h"
 #include "rpc/monitor/metric_families.h"
 #include "rpc/monitor/plain_http.h"
 #include "rpc/peer/stats.h"
-#include "node/node.h"
 
 namespace strata::rpc {
 

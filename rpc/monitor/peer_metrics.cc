@@ -17,7 +17,7 @@ Labels Of(const char* direction, const PeerStats& peer) {
 
 void AddPeerCounts(const std::vector<PeerStats>& peers, Families* out) {
   const auto count = [&](const char* name, const char* help,
-                         const char* direction, uint64_t PeerStats::*value) {
+                         const char* direction, uint64_t PeerStats::* value) {
     out->Family(name, help, MetricType::kCounter);
     for (const PeerStats& peer : peers) {
       out->Sample(static_cast<double>(peer.*value), Of(direction, peer));
@@ -44,10 +44,10 @@ void AddPeerCounts(const std::vector<PeerStats>& peers, Families* out) {
 // `direction` is the label, "To" or "From"; `verb` goes into the metric's name.
 void AddSnapshots(const std::vector<PeerStats>& peers, const char* direction,
                   const std::string& verb,
-                  peer::SnapshotStats PeerStats::*snapshots, Families* out) {
+                  peer::SnapshotStats PeerStats::* snapshots, Families* out) {
   const std::string prefix = "etcd_network_snapshot_" + verb + "_";
   const auto each = [&](const char* name, const char* help, MetricType type,
-                        uint64_t peer::SnapshotStats::*value) {
+                        uint64_t peer::SnapshotStats::* value) {
     out->Family((prefix + name).c_str(), help, type);
     for (const PeerStats& peer : peers) {
       out->Sample(static_cast<double>((peer.*snapshots).*value),

@@ -11,8 +11,8 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "base/status.h"
-#include "rpc/http/handler.h"
 #include "node/node.h"
+#include "rpc/http/handler.h"
 
 namespace strata::rpc {
 

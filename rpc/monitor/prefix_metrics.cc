@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "rpc/monitor/metric_families.h"
 #include "node/limits/tenants/tenants.h"
+#include "rpc/monitor/metric_families.h"
 
 namespace strata::rpc {
 namespace {

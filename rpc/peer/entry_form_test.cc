@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "node/directory/opening.h"
 #include "node/proto/raft_internal.pb.h"
 #include "rpc/peer/testing/transport_testing.h"
-#include "node/directory/opening.h"
 
 namespace strata::rpc::peer {
 namespace {

@@ -56,12 +56,12 @@ TEST_F(TransportTest, ReadersRunTheReceiversLoops) {
   std::mutex mutex;
   std::condition_variable changed;
   std::map<raft::MessageType, Seen> seen;
-  const auto note = [&](raft::MessageType type, std::thread::id Seen::*where) {
+  const auto note = [&](raft::MessageType type, std::thread::id Seen::* where) {
     const std::lock_guard lock(mutex);
     seen[type].*where = std::this_thread::get_id();
     changed.notify_all();
   };
-  const auto at = [&](raft::MessageType type, std::thread::id Seen::*where) {
+  const auto at = [&](raft::MessageType type, std::thread::id Seen::* where) {
     std::unique_lock lock(mutex);
     changed.wait_for(lock, kPatience,
                      [&] { return seen[type].*where != std::thread::id(); });

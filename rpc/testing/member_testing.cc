@@ -34,11 +34,11 @@ node::NodeOptions OptionsFor(Level level) {
 TestMember::TestMember(Level level) {
   auto node =
       node::Node::Open(OptionsFor(level), {.env = Env::Posix(),
-                                             .loop = loop_.get(),
-                                             .flusher = flusher_.get(),
-                                             .background = background_.get(),
-                                             .logger = Logger::Null(),
-                                             .on_fatal = nullptr});
+                                           .loop = loop_.get(),
+                                           .flusher = flusher_.get(),
+                                           .background = background_.get(),
+                                           .logger = Logger::Null(),
+                                           .on_fatal = nullptr});
   CHECK(node.ok()) << node.status().ToString();
   node_ = std::move(*node);
   services_ = std::make_unique<Services>(node_.get(),

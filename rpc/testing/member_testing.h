@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "base/loop.h"
+#include "node/node.h"
 #include "rpc/http/handler.h"
 #include "rpc/services.h"
-#include "node/node.h"
 #include "strata/level.h"
 
 // For tests: a member with its services, and HTTP without a server.

@@ -11,7 +11,7 @@ def cplusplus_problems(top, names):
     if not names:
         return []
     run = subprocess.run(
-        [tree.root() / "tools/clang_format", "--dry-run", "-ferror-limit=1", *names],
+        ["clang-format-22", "--dry-run", "-ferror-limit=1", *names],
         cwd=top, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
         check=False)
     if run.returncode != 0:

@@ -13,9 +13,9 @@
 
 #include "base/check.h"
 #include "base/testing/recording_logger.h"
-#include "tests/group/simulated_host.h"
 #include "tests/correctness/plants/planted.h"
 #include "tests/correctness/sim/stopped_disk.h"
+#include "tests/group/simulated_host.h"
 
 namespace strata::sim {
 namespace {

@@ -8,10 +8,10 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/cli/encoding.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/live/patience.h"
-#include "base/cli/encoding.h"
 #include "rpc/x509/identity.h"
 #include "rpc/x509/pem.h"
 #include "snapshot/db_snapshot.h"

@@ -1,10 +1,10 @@
 #include <memory>
 #include <optional>
 
+#include "base/cli/strings.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/requests.h"
-#include "base/cli/strings.h"
 
 namespace strata::ctl {
 namespace {

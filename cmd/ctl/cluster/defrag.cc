@@ -2,11 +2,11 @@
 #include <memory>
 #include <string>
 
+#include "base/cli/numbers.h"
 #include "base/text.h"
 #include "cmd/ctl/cluster/endpoints.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
-#include "base/cli/numbers.h"
 #include "cmd/utl/utl.h"
 
 namespace strata::ctl {

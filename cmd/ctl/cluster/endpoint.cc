@@ -3,7 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "extras/archive/standby/status_field.h"
 #include "base/bytes.h"
 #include "base/wire.h"
 #include "cmd/ctl/cluster/endpoints.h"
@@ -11,6 +10,7 @@
 #include "cmd/ctl/cluster/survivors.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
+#include "extras/archive/standby/status_field.h"
 #include "node/stats/status_extension.h"
 
 namespace strata::ctl {

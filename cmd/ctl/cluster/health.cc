@@ -3,9 +3,9 @@
 #include <chrono>
 #include <utility>
 
+#include "base/cli/numbers.h"
 #include "base/text.h"
 #include "cmd/ctl/live/inbox.h"
-#include "base/cli/numbers.h"
 
 namespace strata::ctl {
 namespace {

@@ -24,10 +24,10 @@ struct LimitFlags {
 };
 
 StatusOr<node::Limits> FetchLimits(Context& context,
-                                     const std::string& endpoint = "") {
-  ASSIGN_OR_RETURN(const std::string bytes,
-                   CallTenants(context, node::kGetLimitsMethod, "",
-                               {.endpoint = endpoint}));
+                                   const std::string& endpoint = "") {
+  ASSIGN_OR_RETURN(
+      const std::string bytes,
+      CallTenants(context, node::kGetLimitsMethod, "", {.endpoint = endpoint}));
   return node::Limits::Decode(bytes);
 }
 

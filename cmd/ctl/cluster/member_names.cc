@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/bytes.h"
-#include "base/text.h"
 #include "base/cli/numbers.h"
 #include "base/cli/strings.h"
+#include "base/text.h"
 
 namespace strata::ctl {
 namespace {

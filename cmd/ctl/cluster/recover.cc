@@ -339,9 +339,9 @@ StatusOr<std::optional<node::rejoin::RecoverRequest>> ConfirmRecovery(
   Random::FillFromSystem(random);
   return Order(
       node::rejoin::RecoverRequest{.id = HexId(LoadBig64(random.data())),
-                                     .from = chosen.name,
-                                     .token = chosen.token,
-                                     .skip_revisions = !options.keep_revision});
+                                   .from = chosen.name,
+                                   .token = chosen.token,
+                                   .skip_revisions = !options.keep_revision});
 }
 
 Status RecoverCluster(Context& context, const RecoverOptions& options) {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "cmd/ctl/output/text.h"
 #include "base/cli/strings.h"
+#include "cmd/ctl/output/text.h"
 
 namespace strata::ctl {
 namespace {

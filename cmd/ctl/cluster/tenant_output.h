@@ -13,7 +13,8 @@
 // What `usage` and `limit` share.
 namespace strata::ctl {
 
-// Calls a method of node/limits/tenants/usage.h, and explains it if it is missing.
+// Calls a method of node/limits/tenants/usage.h, and explains it if it is
+// missing.
 StatusOr<std::string> CallTenants(Context& context, std::string_view method,
                                   std::string request,
                                   const client::CallSettings& settings);

@@ -2,13 +2,13 @@
 #include <string>
 #include <utility>
 
-#include "rpc/channel/renewals.h"
+#include "base/cli/numbers.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/loop_bound.h"
 #include "cmd/ctl/output/text.h"
-#include "base/cli/numbers.h"
+#include "rpc/channel/renewals.h"
 
 namespace strata::ctl {
 namespace {

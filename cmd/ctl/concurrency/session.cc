@@ -4,8 +4,8 @@
 #include <limits>
 #include <utility>
 
-#include "rpc/channel/refusals.h"
 #include "rpc/channel/codec.h"
+#include "rpc/channel/refusals.h"
 
 namespace strata::ctl {
 namespace {

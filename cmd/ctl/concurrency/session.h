@@ -5,7 +5,6 @@
 #include <string>
 
 #include "base/status.h"
-#include "rpc/channel/renewals.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/interrupts.h"
@@ -13,6 +12,7 @@
 #include "cmd/ctl/live/watch_feed.h"
 #include "node/common/lock_queue.h"
 #include "node/proto/rpc.pb.h"
+#include "rpc/channel/renewals.h"
 
 namespace strata::ctl {
 

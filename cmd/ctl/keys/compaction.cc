@@ -1,9 +1,9 @@
 #include <memory>
 
-#include "cmd/ctl/command.h"
-#include "cmd/ctl/commands.h"
 #include "base/cli/numbers.h"
 #include "base/cli/point_in_time.h"
+#include "cmd/ctl/command.h"
+#include "cmd/ctl/commands.h"
 #include "engine/stamp.h"
 #include "strata/db.h"
 

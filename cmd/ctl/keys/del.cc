@@ -2,13 +2,13 @@
 #include <memory>
 #include <thread>
 
+#include "base/cli/strings.h"
 #include "base/text.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/hints.h"
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/history/suggest.h"
-#include "base/cli/strings.h"
 
 namespace strata::ctl {
 namespace {

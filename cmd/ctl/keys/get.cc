@@ -1,7 +1,6 @@
 #include <memory>
 
 #include "base/text.h"
-#include "library/client/download.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/hints.h"
@@ -11,9 +10,10 @@
 #include "cmd/history/object_flags.h"
 #include "cmd/history/point.h"
 #include "cmd/history/suggest.h"
-#include "library/db/key_intervals.h"
 #include "engine/errors.h"
 #include "extras/readable/manifest.h"
+#include "library/client/download.h"
+#include "library/db/key_intervals.h"
 #include "node/state/convert.h"
 #include "strata/sources.h"
 

@@ -5,10 +5,10 @@
 #include <csignal>
 #include <utility>
 
-#include "base/strings.h"
-#include "cmd/ctl/live/interrupts.h"
-#include "cmd/common/archive_flags.h"
 #include "base/cli/temp_dir.h"
+#include "base/strings.h"
+#include "cmd/common/archive_flags.h"
+#include "cmd/ctl/live/interrupts.h"
 #include "cmd/utl/common/progress.h"
 #include "library/archived/archive_db.h"
 

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "base/cli/outcome.h"
 #include "base/strings.h"
 #include "cmd/ctl/line.h"
-#include "base/cli/outcome.h"
 #include "node/proto/rpc.pb.h"
 
 // Builds the requests of get, put and del, as commands and as lines of a

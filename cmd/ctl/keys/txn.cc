@@ -8,12 +8,12 @@
 #include <sstream>
 #include <string>
 
+#include "base/cli/encoding.h"
+#include "base/cli/strings.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/ttl.h"
 #include "cmd/ctl/keys/txn_text.h"
-#include "base/cli/encoding.h"
-#include "base/cli/strings.h"
 
 namespace strata::ctl {
 namespace {

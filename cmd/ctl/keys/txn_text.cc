@@ -3,13 +3,13 @@
 #include <array>
 #include <utility>
 
+#include "base/cli/numbers.h"
+#include "base/cli/strings.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/ctl/line.h"
-#include "base/cli/numbers.h"
-#include "base/cli/strings.h"
 
 namespace strata::ctl {
 namespace {

@@ -4,8 +4,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/status.h"
 #include "base/cli/outcome.h"
+#include "base/status.h"
 #include "node/proto/rpc.pb.h"
 
 // Parses the input lines of txn and `watch -i`:

@@ -12,8 +12,8 @@
 #include <fstream>
 #include <system_error>
 
-#include "base/text.h"
 #include "base/cli/strings.h"
+#include "base/text.h"
 
 namespace strata::ctl {
 namespace {

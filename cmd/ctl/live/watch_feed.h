@@ -2,10 +2,10 @@
 
 #include <functional>
 
-#include "rpc/channel/channel.h"
-#include "rpc/channel/watches.h"
 #include "cmd/ctl/live/loop_bound.h"
 #include "node/proto/rpc.pb.h"
+#include "rpc/channel/channel.h"
+#include "rpc/channel/watches.h"
 
 namespace strata::ctl {
 

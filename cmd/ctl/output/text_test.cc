@@ -2,10 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include "base/cli/numbers.h"
 #include "base/text.h"
 #include "cmd/ctl/output/json_writer.h"
 #include "cmd/ctl/output/table.h"
-#include "base/cli/numbers.h"
 
 namespace strata::ctl {
 namespace {

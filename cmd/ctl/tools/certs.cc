@@ -7,13 +7,13 @@
 #include <utility>
 #include <vector>
 
+#include "base/cli/strings.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/output/table.h"
 #include "cmd/ctl/tools/cert_directory.h"
-#include "base/cli/strings.h"
 #include "rpc/x509/identity.h"
 #include "rpc/x509/issue.h"
 

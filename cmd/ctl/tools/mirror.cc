@@ -6,13 +6,13 @@
 #include <utility>
 #include <vector>
 
-#include "rpc/channel/login.h"
-#include "rpc/channel/refusals.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/watch_feed.h"
+#include "rpc/channel/login.h"
+#include "rpc/channel/refusals.h"
 
 namespace strata::ctl {
 namespace {

@@ -2,12 +2,12 @@
 #include <optional>
 #include <string>
 
-#include "library/client/download.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/output/text.h"
 #include "cmd/ctl/tools/snapshot.h"
 #include "cmd/utl/common/progress.h"
+#include "library/client/download.h"
 #include "node/proto/rpc.pb.h"
 #include "snapshot/db_snapshot.h"
 

@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "base/limits.h"
-#include "rpc/channel/refusals.h"
 #include "cmd/ctl/live/patience.h"
 #include "cmd/ctl/undo/selection.h"
 #include "extras/kubernetes/object.h"
 #include "extras/kubernetes/rebase.h"
 #include "library/db/undo/key_rules.h"
+#include "rpc/channel/refusals.h"
 
 namespace strata::ctl::undo {
 namespace {

@@ -3,17 +3,17 @@
 #include <algorithm>
 #include <utility>
 
-#include "extras/archive/format/names.h"
+#include "base/cli/point_in_time.h"
 #include "cmd/ctl/undo/deletion.h"
 #include "cmd/ctl/undo/fingerprint.h"
 #include "cmd/ctl/undo/object_plan.h"
 #include "cmd/ctl/undo/sorter.h"
 #include "cmd/history/suggest.h"
 #include "cmd/history/undo_arguments.h"
-#include "extras/kubernetes/related.h"
-#include "base/cli/point_in_time.h"
-#include "library/archived/point.h"
 #include "engine/stamp.h"
+#include "extras/archive/format/names.h"
+#include "extras/kubernetes/related.h"
+#include "library/archived/point.h"
 
 namespace strata::ctl::undo {
 namespace {

@@ -9,8 +9,8 @@
 #include "base/bytes.h"
 #include "base/strings.h"
 #include "cmd/ctl/command.h"
-#include "library/db/key_intervals.h"
 #include "extras/readable/object.h"
+#include "library/db/key_intervals.h"
 
 namespace strata::ctl::undo {
 

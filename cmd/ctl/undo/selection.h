@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "base/status.h"
+#include "engine/key_bounds.h"
 #include "extras/kubernetes/keys.h"
 #include "library/db/undo/key_planner.h"
-#include "engine/key_bounds.h"
 
 namespace strata::ctl::undo {
 

@@ -17,8 +17,8 @@
 #include "cmd/history/show.h"
 #include "cmd/history/undo_arguments.h"
 #include "cmd/history/undo_printer.h"
-#include "extras/kubernetes/manifest_printer.h"
 #include "cmd/utl/common/progress.h"
+#include "extras/kubernetes/manifest_printer.h"
 #include "library/db/undo/purge_check.h"
 
 namespace strata::ctl::undo {

@@ -1,9 +1,9 @@
 #pragma once
 
+#include "base/cli/outcome.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/undo/cluster_planner.h"
 #include "cmd/history/value_printer.h"
-#include "base/cli/outcome.h"
 
 namespace strata::ctl::undo {
 

@@ -5,16 +5,16 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/cli/temp_dir.h"
 #include "base/env.h"
 #include "base/random.h"
+#include "cmd/common/archive_flags.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/undo/session.h"
 #include "cmd/history/object_flags.h"
 #include "cmd/history/undo_arguments.h"
 #include "cmd/history/undo_printer.h"
-#include "cmd/common/archive_flags.h"
-#include "base/cli/temp_dir.h"
 
 namespace strata::ctl {
 namespace {

@@ -3,9 +3,9 @@
 #include <string>
 
 #include "base/byte_size.h"
+#include "base/cli/numbers.h"
 #include "cmd/daemon/flags/flag_groups.h"
 #include "cmd/daemon/flags/values.h"
-#include "base/cli/numbers.h"
 
 namespace strata::daemon {
 namespace {

@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "base/status.h"
 #include "base/cli/flags.h"
+#include "base/status.h"
 #include "server/options.h"
 
 namespace strata::daemon {

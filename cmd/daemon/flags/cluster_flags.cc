@@ -1,10 +1,10 @@
 #include <chrono>
 #include <cstdint>
 
+#include "base/cli/numbers.h"
 #include "cmd/daemon/flags/bootstrap_flags.h"
 #include "cmd/daemon/flags/flag_groups.h"
 #include "cmd/daemon/flags/values.h"
-#include "base/cli/numbers.h"
 
 namespace strata::daemon {
 namespace {

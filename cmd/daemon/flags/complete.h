@@ -2,9 +2,9 @@
 
 #include <string_view>
 
+#include "base/cli/flags.h"
 #include "base/status.h"
 #include "cmd/daemon/flags/command_line.h"
-#include "base/cli/flags.h"
 
 namespace strata::daemon {
 

@@ -8,10 +8,10 @@
 #include <sstream>
 #include <string_view>
 
-#include "base/text.h"
-#include "cmd/daemon/flags/protected_flags.h"
 #include "base/cli/strings.h"
+#include "base/text.h"
 #include "cmd/common/yaml.h"
+#include "cmd/daemon/flags/protected_flags.h"
 
 namespace strata::daemon {
 namespace {

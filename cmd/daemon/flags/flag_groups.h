@@ -1,7 +1,7 @@
 #pragma once
 
-#include "cmd/daemon/flags/command_line.h"
 #include "base/cli/flags.h"
+#include "cmd/daemon/flags/command_line.h"
 
 // Each function adds one section of `stratad --help`. The options must outlive
 // the flags, and hold the defaults when the function is called.

@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "cmd/daemon/flags/logger.h"
 #include "base/cli/flags.h"
+#include "cmd/daemon/flags/logger.h"
 
 namespace strata::daemon {
 

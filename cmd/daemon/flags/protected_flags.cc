@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/strings.h"
-#include "base/text.h"
 #include "base/cli/numbers.h"
 #include "base/cli/strings.h"
+#include "base/strings.h"
+#include "base/text.h"
 #include "node/auth/password.h"
 
 namespace strata::daemon {

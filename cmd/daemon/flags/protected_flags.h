@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
+#include "base/cli/flags.h"
 #include "base/status.h"
 #include "cmd/daemon/flags/sources.h"
-#include "base/cli/flags.h"
 
 // etcd ignores a setting that is misspelled, or that another source
 // overrides. stratad does so too, but not if the setting is protected: if it

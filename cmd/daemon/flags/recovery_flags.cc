@@ -3,10 +3,10 @@
 #include <string>
 #include <system_error>
 
+#include "base/cli/point_in_time.h"
 #include "base/numbers.h"
 #include "base/strings.h"
 #include "cmd/daemon/flags/flag_groups.h"
-#include "base/cli/point_in_time.h"
 
 namespace strata::daemon {
 namespace {

@@ -2,11 +2,11 @@
 #include <string>
 #include <vector>
 
+#include "base/cli/strings.h"
 #include "cmd/daemon/flags/auth_flags.h"
 #include "cmd/daemon/flags/flag_groups.h"
 #include "cmd/daemon/flags/tls_flags.h"
 #include "cmd/daemon/flags/values.h"
-#include "base/cli/strings.h"
 
 namespace strata::daemon {
 namespace {

@@ -7,10 +7,10 @@
 #include <string_view>
 #include <utility>
 
-#include "base/text.h"
 #include "base/cli/numbers.h"
 #include "base/cli/password.h"
 #include "base/cli/strings.h"
+#include "base/text.h"
 
 namespace strata::daemon {
 namespace {

@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
+#include "base/cli/flags.h"
 #include "base/status.h"
 #include "cmd/daemon/flags/values.h"
-#include "base/cli/flags.h"
 #include "server/tls.h"
 
 // etcd's flags of TLS: one set for clients (--cert-file and so on), one for

@@ -6,13 +6,13 @@
 #include <string_view>
 #include <vector>
 
-#include "base/status.h"
-#include "base/strings.h"
 #include "base/cli/flags.h"
 #include "base/cli/numbers.h"
 #include "base/cli/strings.h"
-#include "server/urls.h"
+#include "base/status.h"
+#include "base/strings.h"
 #include "node/state/auto_compactor.h"
+#include "server/urls.h"
 
 // Parsers for the values of etcd's flags, with Go's syntax and etcd's error
 // text.

@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
-#include "extras/archive/format/names.h"
-#include "extras/archive/format/survey.h"
 #include "cmd/utl/archive/archive_session.h"
 #include "cmd/utl/archive/commands.h"
 #include "cmd/utl/common/output.h"
+#include "extras/archive/format/names.h"
+#include "extras/archive/format/survey.h"
 
 namespace strata::utl {
 namespace {

@@ -5,19 +5,19 @@
 #include <string>
 #include <vector>
 
-#include "extras/archive/restore/plan.h"
-#include "extras/archive/restore/restore.h"
 #include "base/bytes.h"
+#include "base/cli/point_in_time.h"
 #include "base/env.h"
 #include "base/numbers.h"
 #include "base/posix/owner.h"
 #include "base/strings.h"
 #include "base/text.h"
-#include "base/cli/point_in_time.h"
 #include "cmd/utl/archive/archive_session.h"
 #include "cmd/utl/archive/commands.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/snapshot/snapshot_restore.h"
+#include "extras/archive/restore/plan.h"
+#include "extras/archive/restore/restore.h"
 #include "node/directory/identity.h"
 
 namespace strata::utl {
@@ -147,8 +147,7 @@ class ArchiveRestore {
     // The member's ids do not depend on its directories.
     member.data_dir = JoinPath(dir, "unused" + std::to_string(began_));
     member.wal_dir.clear();
-    ASSIGN_OR_RETURN(member_,
-                     node::CheckRestoreOptions(context_.env, member));
+    ASSIGN_OR_RETURN(member_, node::CheckRestoreOptions(context_.env, member));
     member_.data_dir = dir;
     if (!unused.ok()) session_.Warn(unused.message());
     return Status::Ok();
@@ -164,7 +163,7 @@ class ArchiveRestore {
     ASSIGN_OR_RETURN(
         const auto members,
         node::ParseInitialCluster(options_.member.initial_cluster,
-                                    options_.member.initial_cluster_token));
+                                  options_.member.initial_cluster_token));
     has_peers_ = members.size() > 1;
     if (!has_peers_) return Status::Ok();
     reservation_.member = member_.member;

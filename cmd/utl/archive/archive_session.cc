@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/random.h"
-#include "cmd/ctl/live/interrupts.h"
 #include "cmd/common/archive_flags.h"
+#include "cmd/ctl/live/interrupts.h"
 
 namespace strata::utl {
 

@@ -8,12 +8,12 @@
 #include <string>
 #include <vector>
 
-#include "extras/archive/format/catalog.h"
-#include "extras/archive/restore/open.h"
-#include "extras/archive/restore/replay_options.h"
 #include "base/cli/outcome.h"
 #include "cmd/utl/common/command.h"
 #include "cmd/utl/common/progress.h"
+#include "extras/archive/format/catalog.h"
+#include "extras/archive/restore/open.h"
+#include "extras/archive/restore/replay_options.h"
 #include "strata/archive_options.h"
 
 namespace strata::utl {

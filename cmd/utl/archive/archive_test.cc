@@ -11,11 +11,11 @@
 #include <string>
 #include <vector>
 
+#include "base/testing/fake_env.h"
+#include "cmd/utl/testing/utl_testing.h"
 #include "extras/archive/format/expire.h"
 #include "extras/archive/restore/open.h"
 #include "extras/archive/restore/testing/source.h"
-#include "base/testing/fake_env.h"
-#include "cmd/utl/testing/utl_testing.h"
 
 namespace strata::utl {
 namespace {

@@ -3,11 +3,11 @@
 #include <utility>
 #include <vector>
 
-#include "extras/archive/restore/plan.h"
-#include "extras/archive/restore/verify.h"
 #include "cmd/utl/archive/archive_session.h"
 #include "cmd/utl/archive/commands.h"
 #include "cmd/utl/common/output.h"
+#include "extras/archive/restore/plan.h"
+#include "extras/archive/restore/verify.h"
 
 namespace strata::utl {
 namespace {

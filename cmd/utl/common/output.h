@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
+#include "base/cli/outcome.h"
 #include "cmd/ctl/output/table.h"
 #include "cmd/ctl/output/text.h"
-#include "base/cli/outcome.h"
 #include "cmd/utl/common/context.h"
 
 namespace strata::utl {

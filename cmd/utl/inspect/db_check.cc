@@ -44,8 +44,8 @@ Status Check::Run(const Context& context) {
   for (const Status& fault : file->faults()) Add(fault);
   const int newest = file->metas().Newest();
   if (newest < 0) return Status::Ok();
-  node::repair::RowChecker checker(
-      file.get(), newest, [this](const Status& fault) { Add(fault); });
+  node::repair::RowChecker checker(file.get(), newest,
+                                   [this](const Status& fault) { Add(fault); });
   const engine::btree::Meta& meta = checker.tree().meta;
   Progress progress(context, "checking", "pages", meta.high_water);
   ASSIGN_OR_RETURN(const engine::btree::PageMap map,

@@ -5,17 +5,17 @@
 #include <string>
 #include <utility>
 
+#include "base/cli/confirm.h"
 #include "cmd/history/coverage.h"
 #include "cmd/history/revert.h"
 #include "cmd/history/suggest.h"
 #include "cmd/history/undo_arguments.h"
 #include "cmd/history/undo_printer.h"
-#include "extras/kubernetes/object.h"
-#include "base/cli/confirm.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/keys/commands.h"
 #include "cmd/utl/keys/db_history.h"
 #include "cmd/utl/keys/db_write.h"
+#include "extras/kubernetes/object.h"
 
 namespace strata::utl {
 namespace {

@@ -8,11 +8,11 @@
 #include "base/bytes.h"
 #include "base/logger.h"
 #include "cmd/utl/kine/commands.h"
-#include "extras/imports/kine/kine_table.h"
 #include "cmd/utl/replication/transfer.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/key_value.h"
 #include "engine/store/lease_table.h"
+#include "extras/imports/kine/kine_table.h"
 
 namespace strata::utl {
 namespace {
@@ -120,10 +120,9 @@ Status ImportKine(const Context& context, const ImportKineOptions& options,
   }
   // Without the history, a watch from any of kine's revisions must fail, and
   // one from the compacted revision would not.
-  const node::RestoreOptions source = {
-      .snapshot = transfer->ScratchPath("db"),
-      .move_snapshot = true,
-      .new_revision = table->revision() + 1};
+  const node::RestoreOptions source = {.snapshot = transfer->ScratchPath("db"),
+                                       .move_snapshot = true,
+                                       .new_revision = table->revision() + 1};
   ASSIGN_OR_RETURN(const uint64_t keys, CopyKeys(context, table.get(), options,
                                                  source.snapshot, transfer));
   return transfer->Import(

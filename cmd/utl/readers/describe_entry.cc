@@ -7,8 +7,8 @@
 #include "cmd/utl/readers/describe.h"
 #include "node/cluster/lineage/history.h"
 #include "node/common/message_text.h"
-#include "node/state/command.h"
 #include "node/limits/tenants/stored_limits.h"
+#include "node/state/command.h"
 
 namespace strata::utl {
 namespace {

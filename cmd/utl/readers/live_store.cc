@@ -22,14 +22,14 @@ bool IsLockHeld(const Status& status) {
 }
 
 StatusOr<node::ReadOnlyOptions> LocateStore(const Context& context,
-                                              const LiveTarget& target) {
+                                            const LiveTarget& target) {
   Env* const env = context.env;
   ASSIGN_OR_RETURN(const std::string path, DatabasePath(env, target));
   node::ReadOnlyOptions options = {.data_dir = DataDirOf(env, target),
-                                     .wal_dir = target.wal_dir,
-                                     .env = env,
-                                     .logger = Logger::Null(),
-                                     .clock = NewLazyLoop("clock")};
+                                   .wal_dir = target.wal_dir,
+                                   .env = env,
+                                   .logger = Logger::Null(),
+                                   .clock = NewLazyLoop("clock")};
   if (!options.data_dir.empty()) return options;
   options.is_file = !("/" + path).ends_with(DatabaseIn("/"));
   options.data_dir = options.is_file ? path : DirName(DirName(DirName(path)));

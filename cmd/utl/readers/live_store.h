@@ -28,7 +28,7 @@ bool IsLockHeld(const Status& status);
 
 // How to open the target. Verifies the checksum of a backup file.
 StatusOr<node::ReadOnlyOptions> LocateStore(const Context& context,
-                                              const LiveTarget& target);
+                                            const LiveTarget& target);
 
 // Opens the current state of the directory, including the writes that are only
 // in its log. Call CheckIntact before printing what was read.

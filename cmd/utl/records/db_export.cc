@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "cmd/history/suggest.h"
 #include "base/cli/point_in_time.h"
+#include "cmd/history/suggest.h"
 #include "cmd/utl/common/progress.h"
 #include "cmd/utl/keys/db_history.h"
 #include "cmd/utl/records/commands.h"

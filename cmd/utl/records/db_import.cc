@@ -12,10 +12,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/text.h"
-#include "cmd/ctl/live/interrupts.h"
 #include "base/cli/point_in_time.h"
 #include "base/cli/strings.h"
+#include "base/text.h"
+#include "cmd/ctl/live/interrupts.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/progress.h"
 #include "cmd/utl/keys/db_write.h"

@@ -8,11 +8,11 @@
 #include "base/cli/point_in_time.h"
 #include "base/cli/strings.h"
 #include "cmd/utl/common/progress.h"
+#include "engine/stamp.h"
 #include "extras/imports/lease_deadlines.h"
 #include "extras/imports/record_lines.h"
 #include "extras/imports/rule_list.h"
 #include "library/db/gaps.h"
-#include "engine/stamp.h"
 
 namespace strata::utl {
 namespace {

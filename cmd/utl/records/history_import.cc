@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/text.h"
 #include "base/cli/point_in_time.h"
 #include "base/cli/strings.h"
+#include "base/text.h"
 #include "cmd/utl/common/output.h"
 #include "engine/stamp.h"
 

@@ -86,7 +86,7 @@ StatusOr<RepairReport> RepairWithProgress(const Context& context,
     return true;
   };
   return node::repair::RepairDirectory(arguments.data_dir, arguments.to,
-                                         options);
+                                       options);
 }
 
 line::Outcome RunRepair(const Context& context,
@@ -94,8 +94,7 @@ line::Outcome RunRepair(const Context& context,
   ASSIGN_OR_RETURN(const RepairReport report,
                    RepairWithProgress(context, arguments));
   PrintRepairReport(context, arguments.to, report);
-  const std::string path =
-      JoinPath(arguments.to, node::layout::kRepairReport);
+  const std::string path = JoinPath(arguments.to, node::layout::kRepairReport);
   if (context.env->Exists(path))
     *context.err << "The report is saved in " << path << "\n";
   *context.err << RootOwnerNote(context.env, arguments.to);

@@ -4,13 +4,13 @@
 #include <string_view>
 #include <utility>
 
-#include "extras/archive/format/records.h"
-#include "extras/archive/writer/source.h"
 #include "cmd/utl/common/target.h"
 #include "cmd/utl/readers/live_store.h"
 #include "cmd/utl/replication/commands.h"
 #include "cmd/utl/replication/transfer.h"
 #include "cmd/utl/snapshot/snapshot_restore.h"
+#include "extras/archive/format/records.h"
+#include "extras/archive/writer/source.h"
 #include "node/common/layout.h"
 
 namespace strata::utl {
@@ -53,8 +53,7 @@ Status CopyDirectory(const Context& context, const node::ReadOnlyStore* live,
 
 // If the directory was just restored from an archive, the log's timeline is to
 // succeed the restored one. One that has archived since has its own timeline.
-StatusOr<node::TableRows> OriginRecord(Env* env,
-                                         const std::string& data_dir) {
+StatusOr<node::TableRows> OriginRecord(Env* env, const std::string& data_dir) {
   ASSIGN_OR_RETURN(const auto origin, archive::ReadOrigin(env, data_dir));
   if (!origin || env->Exists(node::layout::InMember(
                      data_dir, node::layout::kArchiveBookmark))) {

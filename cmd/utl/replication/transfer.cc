@@ -6,8 +6,8 @@
 
 #include "base/logger.h"
 #include "base/random.h"
-#include "cmd/ctl/live/interrupts.h"
 #include "cmd/common/postgres_log.h"
+#include "cmd/ctl/live/interrupts.h"
 #include "cmd/utl/common/target.h"
 #include "engine/backends/btree_backend.h"
 #include "plugins/postgres/conninfo.h"
@@ -65,7 +65,7 @@ line::Outcome Transfer::Run(const Context& context, TransferOptions options,
   transfer.log_ = line::NewPostgresLog(options.url, options.postgres);
   ASSIGN_OR_RETURN(transfer.scratch_,
                    node::ScratchDir::Below(context.env, options.scratch_dir,
-                                             Random::SeedFromSystem()));
+                                           Random::SeedFromSystem()));
   const ctl::Interrupts interrupts([&transfer] {
     transfer.interrupted_ = true;
     transfer.stop_.Set();
@@ -96,9 +96,8 @@ Status Transfer::Import(node::RestoreOptions source, node::SeedOptions seed,
   source.initial_advertise_peer_urls = {"http://localhost:2380"};
   source.wal_segment_bytes = 1 << 20;
   RETURN_IF_ERROR(Report("checking", 0, 0));
-  ASSIGN_OR_RETURN(
-      const node::RestoredMember restored,
-      node::RestoreSnapshot(context_.env, source, Logger::Null()));
+  ASSIGN_OR_RETURN(const node::RestoredMember restored,
+                   node::RestoreSnapshot(context_.env, source, Logger::Null()));
   ASSIGN_OR_RETURN(
       const auto database,
       engine::OpenBtreeBackend(context_.env, DatabaseIn(source.data_dir),

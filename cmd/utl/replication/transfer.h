@@ -8,15 +8,15 @@
 #include <string>
 #include <string_view>
 
-#include "base/status.h"
 #include "base/cli/outcome.h"
+#include "base/status.h"
 #include "cmd/utl/common/command.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/progress.h"
-#include "plugins/postgres/system.h"
 #include "node/directory/restore.h"
 #include "node/directory/scratch_dir.h"
 #include "node/replication/seed/seed.h"
+#include "plugins/postgres/system.h"
 #include "strata/postgres.h"
 #include "strata/replication.h"
 

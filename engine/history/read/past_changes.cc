@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "engine/errors.h"
+#include "engine/history/keep_requests.h"
 #include "engine/history/read/past_reader.h"
 #include "engine/history/read/skips.h"
-#include "engine/history/keep_requests.h"
 #include "engine/key_value.h"
 #include "engine/store/pinned_reader.h"
 

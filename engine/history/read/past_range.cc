@@ -7,8 +7,8 @@
 #include "engine/errors.h"
 #include "engine/history/read/past_reader.h"
 #include "engine/history/read/skips.h"
-#include "engine/read/selection.h"
 #include "engine/history/sort_order.h"
+#include "engine/read/selection.h"
 
 namespace strata::engine {
 

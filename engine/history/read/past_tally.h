@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/history/policy.h"
 #include "engine/history/keep_requests.h"
+#include "engine/history/policy.h"
 #include "engine/key_value.h"
 #include "strata/erase.h"
 

@@ -9,8 +9,8 @@
 #include <string>
 
 #include "base/testing/fake_env.h"
-#include "engine/index/time_table.h"
 #include "engine/history/state/kept_trims.h"
+#include "engine/index/time_table.h"
 #include "engine/read/stamps.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/testing/disk_bed.h"

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "engine/history/progress.h"
+#include "engine/history/time_bounds.h"
 #include "engine/read/keyspace.h"
 #include "engine/read/time_search.h"
-#include "engine/history/time_bounds.h"
 #include "strata/keep.h"
 
 namespace strata::engine {

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/shortage.h"
+#include "engine/background/compactor.h"
 #include "engine/history/state/kept_state.h"
 #include "engine/meta.h"
-#include "engine/background/compactor.h"
 
 namespace strata::engine {
 namespace {

@@ -8,18 +8,18 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "engine/background/worker.h"
 #include "engine/history/policy.h"
 #include "engine/history/work/kept_step.h"
 #include "engine/read/keyspace.h"
 #include "engine/store/applied_state.h"
 #include "engine/store/open_store.h"
 #include "engine/store/restore.h"
-#include "engine/background/worker.h"
 
 namespace strata::engine {
 
-// Owns a store's kept history (engine/history/README.md). The apply thread changes
-// the plan, which says what history is readable, and readers obey it
+// Owns a store's kept history (engine/history/README.md). The apply thread
+// changes the plan, which says what history is readable, and readers obey it
 // immediately. Background work then copies and removes rows accordingly, one
 // KeptStep at a time. The compactor erases no row before this work has copied
 // the versions that must be kept.

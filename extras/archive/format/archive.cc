@@ -5,8 +5,8 @@
 #include <charconv>
 #include <deque>
 
-#include "extras/archive/format/envelope.h"
 #include "base/bytes.h"
+#include "extras/archive/format/envelope.h"
 
 namespace strata::archive {
 namespace {

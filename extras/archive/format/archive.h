@@ -10,13 +10,13 @@
 #include <utility>
 #include <vector>
 
+#include "base/random.h"
+#include "base/status.h"
 #include "extras/archive/format/keys.h"
 #include "extras/archive/format/names.h"
 #include "extras/archive/format/records.h"
 #include "extras/archive/format/segment.h"
 #include "extras/archive/store/object_store.h"
-#include "base/random.h"
-#include "base/status.h"
 
 namespace strata::archive {
 

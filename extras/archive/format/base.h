@@ -4,10 +4,10 @@
 #include <functional>
 #include <string>
 
-#include "extras/archive/format/archive.h"
-#include "extras/archive/format/records.h"
 #include "base/env.h"
 #include "base/status.h"
+#include "extras/archive/format/archive.h"
+#include "extras/archive/format/records.h"
 #include "snapshot/db_snapshot.h"
 #include "strata/storage_options.h"
 

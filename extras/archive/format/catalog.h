@@ -4,8 +4,8 @@
 #include <optional>
 #include <vector>
 
-#include "extras/archive/format/archive.h"
 #include "base/status.h"
+#include "extras/archive/format/archive.h"
 
 // What an archive holds, found from names and small records. Memory does not
 // grow with the number of segments. These functions block.

@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
-#include "extras/archive/format/archive.h"
 #include "base/status.h"
+#include "extras/archive/format/archive.h"
 
 namespace strata::archive {
 

@@ -8,10 +8,10 @@
 #include <memory>
 #include <span>
 
-#include "extras/archive/store/object_store.h"
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/host/allocation.h"
+#include "extras/archive/store/object_store.h"
 
 namespace strata::archive {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "extras/archive/format/keys.h"
 #include "base/status.h"
+#include "extras/archive/format/keys.h"
 
 // The envelope of all objects (format.md): a version, the object's name,
 // compression, encryption and a checksum. Pure functions.

@@ -2,8 +2,8 @@
 
 #include <cstdint>
 
-#include "extras/archive/format/archive.h"
 #include "base/status.h"
+#include "extras/archive/format/archive.h"
 
 namespace strata::archive {
 

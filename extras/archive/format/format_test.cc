@@ -5,6 +5,10 @@
 #include <memory>
 #include <string>
 
+#include "base/base64.h"
+#include "base/bytes.h"
+#include "base/crc32c.h"
+#include "base/loop.h"
 #include "extras/archive/format/base.h"
 #include "extras/archive/format/catalog.h"
 #include "extras/archive/format/cursor.h"
@@ -12,10 +16,6 @@
 #include "extras/archive/format/expire.h"
 #include "extras/archive/format/survey.h"
 #include "extras/archive/store/testing/memory_store.h"
-#include "base/base64.h"
-#include "base/bytes.h"
-#include "base/crc32c.h"
-#include "base/loop.h"
 
 namespace strata::archive {
 namespace {

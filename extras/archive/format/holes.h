@@ -2,8 +2,8 @@
 
 #include <vector>
 
-#include "extras/archive/format/archive.h"
 #include "base/status.h"
+#include "extras/archive/format/archive.h"
 
 // Explains entries that no segment has. `gaps` are sorted, as they are listed.
 namespace strata::archive {

@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "extras/archive/store/object_store.h"
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "base/status.h"
+#include "extras/archive/store/object_store.h"
 
 namespace strata::archive {
 

@@ -3,8 +3,8 @@
 #include <cstddef>
 #include <type_traits>
 
-#include "extras/archive/format/envelope.h"
 #include "base/wire.h"
+#include "extras/archive/format/envelope.h"
 #include "node/common/layout.h"
 
 namespace strata::archive {

@@ -5,11 +5,11 @@
 #include <string>
 #include <string_view>
 
-#include "extras/archive/format/names.h"
 #include "base/env.h"
 #include "base/limits.h"
 #include "base/status.h"
 #include "base/types.h"
+#include "extras/archive/format/names.h"
 
 // The small objects of an archive (format.md). Plain values.
 namespace strata::archive {

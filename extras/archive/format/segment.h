@@ -6,11 +6,11 @@
 #include <string_view>
 #include <vector>
 
+#include "base/status.h"
+#include "base/types.h"
 #include "extras/archive/format/filler.h"
 #include "extras/archive/format/names.h"
 #include "extras/archive/format/records.h"
-#include "base/status.h"
-#include "base/types.h"
 #include "raft/types.h"
 
 // Segments: consecutive committed log entries (format.md).

@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <vector>
 
+#include "base/status.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/format/catalog.h"
-#include "base/status.h"
 
 namespace strata::archive {
 

@@ -2,9 +2,9 @@
 #include <string>
 #include <vector>
 
-#include "extras/archive/restore/plan.h"
 #include "base/bytes.h"
 #include "base/text.h"
+#include "extras/archive/restore/plan.h"
 
 // Which histories fit a target. The numbers of timelines decide nothing.
 namespace strata::archive {

@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "extras/archive/restore/replayer.h"
 #include "base/status.h"
+#include "extras/archive/restore/replayer.h"
 
 namespace strata::archive {
 

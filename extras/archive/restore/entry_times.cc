@@ -3,10 +3,10 @@
 #include <optional>
 #include <string_view>
 
-#include "extras/archive/format/cursor.h"
 #include "base/wire.h"
 #include "engine/read/time_search.h"
 #include "engine/stamp.h"
+#include "extras/archive/format/cursor.h"
 #include "node/proto/raft_internal.pb.h"
 
 namespace strata::archive {

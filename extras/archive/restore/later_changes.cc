@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <vector>
 
-#include "extras/archive/format/catalog.h"
-#include "extras/archive/restore/purges.h"
 #include "engine/key_bounds.h"
 #include "engine/key_value.h"
+#include "extras/archive/format/catalog.h"
+#include "extras/archive/restore/purges.h"
 
 namespace strata::archive {
 namespace {

@@ -3,9 +3,9 @@
 #include <memory>
 #include <utility>
 
+#include "base/status.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/store/open.h"
-#include "base/status.h"
 #include "strata/archive_options.h"
 
 namespace strata::archive {

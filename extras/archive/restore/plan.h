@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "base/status.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/format/catalog.h"
-#include "base/status.h"
 
 // Chooses what to restore from names and small records. These functions block.
 namespace strata::archive {

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <variant>
 
-#include "extras/archive/format/cursor.h"
 #include "engine/history/coding.h"
 #include "engine/history/read/past_reader.h"
 #include "engine/key_bounds.h"
-#include "node/state/command.h"
+#include "extras/archive/format/cursor.h"
 #include "node/limits/tenants/stored_limits.h"
+#include "node/state/command.h"
 
 namespace strata::archive {
 namespace {

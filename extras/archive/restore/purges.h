@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "extras/archive/format/catalog.h"
-#include "extras/archive/restore/scratch_store.h"
 #include "base/status.h"
 #include "engine/history/policy.h"
+#include "extras/archive/format/catalog.h"
+#include "extras/archive/restore/scratch_store.h"
 
 namespace strata::archive {
 

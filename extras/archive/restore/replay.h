@@ -3,11 +3,11 @@
 #include <memory>
 #include <string>
 
+#include "base/status.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/restore/plan.h"
 #include "extras/archive/restore/replay_options.h"
 #include "extras/archive/restore/replayer.h"
-#include "base/status.h"
 
 namespace strata::archive {
 

@@ -8,21 +8,21 @@
 #include <utility>
 #include <variant>
 
-#include "extras/archive/format/base.h"
 #include "base/host/reply.h"
 #include "base/memory.h"
 #include "engine/backends/btree_backend.h"
+#include "engine/history/keep_requests.h"
 #include "engine/history/state/kept_state.h"
 #include "engine/history/table.h"
-#include "engine/history/keep_requests.h"
 #include "engine/key_value.h"
 #include "engine/store/pinned_reader.h"
+#include "extras/archive/format/base.h"
 #include "node/auth/password.h"
 #include "node/auth/simple_tokens.h"
 #include "node/directory/stored_cluster.h"
+#include "node/limits/tenants/stored_limits.h"
 #include "node/state/applier.h"
 #include "node/state/command.h"
-#include "node/limits/tenants/stored_limits.h"
 
 namespace strata::archive {
 namespace {
@@ -65,8 +65,7 @@ struct Replayer::Machine {
                owner->manifest_.settings.min_lease_ttl_seconds),
         tokens(owner->level_, Duration::zero(), owner->flusher_.get(),
                /*secrets=*/nullptr),
-        auth(owner->level_, node::kDefaultBcryptCost, &tokens,
-             Logger::Null()),
+        auth(owner->level_, node::kDefaultBcryptCost, &tokens, Logger::Null()),
         applier({.store = owner->store_.get(),
                  .cluster = &cluster,
                  .alarms = &alarms,

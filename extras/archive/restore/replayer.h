@@ -8,13 +8,13 @@
 #include <string>
 #include <vector>
 
-#include "extras/archive/format/archive.h"
-#include "extras/archive/restore/replay_options.h"
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "base/status.h"
 #include "engine/key_bounds.h"
 #include "engine/store/store.h"
+#include "extras/archive/format/archive.h"
+#include "extras/archive/restore/replay_options.h"
 #include "node/state/command.h"
 #include "strata/storage_options.h"
 
@@ -69,8 +69,7 @@ class Replayer {
   Status OpenStore(const std::string& directory);
   Status ApplyGroup(std::span<const ArchivedEntry> entries,
                     std::optional<Revision> until);
-  Status ApplyOne(const ArchivedEntry& archived,
-                  const node::Command& command);
+  Status ApplyOne(const ArchivedEntry& archived, const node::Command& command);
   bool SkipsToKeepHistory(const etcdserverpb::InternalRaftRequest& request,
                           Revision recorded);
   Status WriteWithoutEntry(const TxnRequest& txn);
@@ -87,9 +86,9 @@ class Replayer {
   Level level_ = Level::V3_5();
   Position position_;
   Term term_;
-  bool has_purged_ = false;           // so the file may have what was purged
-  Revision deferred_compaction_;      // by ReplayOptions::keep_history
-  std::deque<Revision> compactions_;  // that may not have finished
+  bool has_purged_ = false;              // so the file may have what was purged
+  Revision deferred_compaction_;         // by ReplayOptions::keep_history
+  std::deque<Revision> compactions_;     // that may not have finished
   std::vector<node::Command> commands_;  // reused for each group
 
   Mutex mutex_;

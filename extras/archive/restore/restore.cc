@@ -6,13 +6,13 @@
 #include <utility>
 #include <vector>
 
-#include "extras/archive/restore/later_changes.h"
-#include "extras/archive/restore/replay.h"
 #include "base/bytes.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/meta.h"
-#include "node/directory/identity.h"
+#include "extras/archive/restore/later_changes.h"
+#include "extras/archive/restore/replay.h"
 #include "node/common/layout.h"
+#include "node/directory/identity.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::archive {
@@ -95,9 +95,8 @@ StatusOr<ClusterId> RestoredClusterId(const node::RestoreOptions& member,
                                       const Origin& origin) {
   ASSIGN_OR_RETURN(const auto members,
                    node::ParseInitialCluster(member.initial_cluster,
-                                               member.initial_cluster_token));
-  return node::RestoredClusterId(members,
-                                   ClusterSalt(members.size(), origin));
+                                             member.initial_cluster_token));
+  return node::RestoredClusterId(members, ClusterSalt(members.size(), origin));
 }
 
 Status CheckRestoreTime(const Catalog& catalog, int64_t time, int64_t now,
@@ -152,7 +151,7 @@ StatusOr<Restored> RestoreDataDir(const Archive& archive,
   Env* const env = options.env;
   ASSIGN_OR_RETURN(const auto members,
                    node::ParseInitialCluster(member.initial_cluster,
-                                               member.initial_cluster_token));
+                                             member.initial_cluster_token));
   ASSIGN_OR_RETURN(const std::unique_ptr<node::Staging> staging,
                    node::BeginRestore(env, member));
   ReplayOptions replay = options;
@@ -168,8 +167,8 @@ StatusOr<Restored> RestoreDataDir(const Archive& archive,
   if (staged.cluster_salt == 0) {
     staged.cluster_salt = ClusterSalt(members.size(), origin);
   }
-  ASSIGN_OR_RETURN(restored.member, node::StageSnapshot(env, staged, *staging,
-                                                          Logger::Null()));
+  ASSIGN_OR_RETURN(restored.member,
+                   node::StageSnapshot(env, staged, *staging, Logger::Null()));
   origin.cluster = restored.member.cluster;
   origin.end = plan.timeline_end;
   RETURN_IF_ERROR(WriteOrigin(env, staging->data_dir(), origin));
@@ -192,9 +191,8 @@ StatusOr<Restored> RestoreSnapshotFile(const Archive& archive,
                                        const ReplayOptions& options) {
   Env* const env = options.env;
   if (env->Exists(path)) return FailedPreconditionError(path + " exists");
-  ASSIGN_OR_RETURN(
-      const std::unique_ptr<node::ScratchDir> dir,
-      node::ScratchDir::At(env, path + node::layout::kRestoring));
+  ASSIGN_OR_RETURN(const std::unique_ptr<node::ScratchDir> dir,
+                   node::ScratchDir::At(env, path + node::layout::kRestoring));
   ASSIGN_OR_RETURN(const Database database,
                    MakeDatabase(archive, plan, new_revision, *dir, options));
   ASSIGN_OR_RETURN(const auto view, database.backend->NewView());

@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "base/status.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/restore/plan.h"
 #include "extras/archive/restore/replay_options.h"
-#include "base/status.h"
 #include "node/directory/restore.h"
 
 // Restores a point of an archive. These functions block. Their result appears
@@ -26,7 +26,7 @@ struct Restored {
   TimelineId timeline = {};
   Position position = {};                        // in the archive
   Revision revision = {};                        // of the result
-  node::RestoredMember member = {};            // if that is a data directory
+  node::RestoredMember member = {};              // if that is a data directory
   std::vector<std::string> cleared_alarms = {};  // see node::ClearAlarms
 };
 

@@ -7,12 +7,12 @@
 #include <string>
 #include <vector>
 
+#include "base/testing/fake_env.h"
 #include "extras/archive/format/cursor.h"
 #include "extras/archive/restore/scratch_store.h"
 #include "extras/archive/restore/testing/source.h"
 #include "extras/archive/restore/verify.h"
 #include "extras/archive/store/testing/memory_store.h"
-#include "base/testing/fake_env.h"
 #include "node/testing/requests.h"
 #include "snapshot/db_snapshot.h"
 

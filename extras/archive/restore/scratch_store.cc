@@ -11,8 +11,8 @@ StatusOr<std::unique_ptr<ScratchStore>> ScratchStore::Open(
     const Archive& archive, const RestorePlan& plan, const std::string& parent,
     const ReplayOptions& options) {
   std::unique_ptr<ScratchStore> scratch(new ScratchStore());
-  ASSIGN_OR_RETURN(scratch->dir_, node::ScratchDir::Below(
-                                      options.env, parent, archive.RandomId()));
+  ASSIGN_OR_RETURN(scratch->dir_, node::ScratchDir::Below(options.env, parent,
+                                                          archive.RandomId()));
   ASSIGN_OR_RETURN(
       scratch->replayer_,
       ReplayPlan(archive, plan, scratch->dir_->Path("store"), options));

@@ -3,11 +3,11 @@
 #include <memory>
 #include <string>
 
+#include "base/status.h"
+#include "engine/store/store.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/restore/plan.h"
 #include "extras/archive/restore/replay_options.h"
-#include "base/status.h"
-#include "engine/store/store.h"
 #include "node/directory/scratch_dir.h"
 
 namespace strata::archive {

@@ -207,9 +207,9 @@ StatusOr<Verification> VerifyTimeline(const Archive& archive,
                                       const TimelineInfo& timeline,
                                       const std::string& scratch_parent,
                                       const ReplayOptions& options) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<node::ScratchDir> dir,
-                   node::ScratchDir::Below(options.env, scratch_parent,
-                                             archive.RandomId()));
+  ASSIGN_OR_RETURN(
+      const std::unique_ptr<node::ScratchDir> dir,
+      node::ScratchDir::Below(options.env, scratch_parent, archive.RandomId()));
   for (TimelineInfo current = timeline;;) {
     ASSIGN_OR_RETURN(Verification result,
                      Verifier(&archive, &current, dir.get(), &options).Run());

@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "base/status.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/format/catalog.h"
 #include "extras/archive/restore/replay_options.h"
-#include "base/status.h"
 
 namespace strata::archive {
 

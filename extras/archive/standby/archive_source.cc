@@ -6,11 +6,11 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/bytes.h"
 #include "extras/archive/format/base.h"
 #include "extras/archive/format/catalog.h"
 #include "extras/archive/format/keys.h"
 #include "extras/archive/restore/plan.h"
-#include "base/bytes.h"
 #include "strata/level.h"
 
 namespace strata::archive {
@@ -125,8 +125,7 @@ StatusOr<node::EntrySource::Batch> ArchiveSource::Read(LogIndex after) {
   return batch;
 }
 
-StatusOr<node::EntrySource::Batch> ArchiveSource::ReadSegment(
-    LogIndex after) {
+StatusOr<node::EntrySource::Batch> ArchiveSource::ReadSegment(LogIndex after) {
   if (returned_.index != after) cursor_.reset();
   if (!cursor_.has_value()) RETURN_IF_ERROR(RefreshSettings(after));
   Segment segment;

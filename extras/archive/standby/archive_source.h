@@ -7,14 +7,14 @@
 #include <set>
 #include <string>
 
-#include "extras/archive/format/archive.h"
-#include "extras/archive/format/cursor.h"
-#include "extras/archive/format/records.h"
-#include "extras/archive/store/object_store.h"
 #include "base/env.h"
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/status.h"
+#include "extras/archive/format/archive.h"
+#include "extras/archive/format/cursor.h"
+#include "extras/archive/format/records.h"
+#include "extras/archive/store/object_store.h"
 #include "node/replication/entry_source.h"
 #include "strata/storage_options.h"
 

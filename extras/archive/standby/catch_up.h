@@ -5,9 +5,9 @@
 #include <optional>
 #include <string>
 
-#include "extras/archive/standby/archive_source.h"
 #include "base/loop.h"
 #include "base/status.h"
+#include "extras/archive/standby/archive_source.h"
 
 namespace strata::archive {
 

@@ -8,16 +8,16 @@
 #include <utility>
 #include <vector>
 
-#include "extras/archive/format/records.h"
-#include "extras/archive/standby/archive_source.h"
 #include "base/shortage.h"
 #include "base/strings.h"
-#include "raft/shell/incoming_snapshot.h"
+#include "extras/archive/format/records.h"
+#include "extras/archive/standby/archive_source.h"
+#include "node/common/layout.h"
 #include "node/directory/data_dir.h"
 #include "node/directory/identity.h"
 #include "node/directory/restore.h"
-#include "node/common/layout.h"
 #include "node/replication/standby/standby_dir.h"
+#include "raft/shell/incoming_snapshot.h"
 
 namespace strata::archive {
 namespace {
@@ -122,14 +122,14 @@ Status CheckStandbyOptions(const node::NodeOptions& member) {
   }
   ASSIGN_OR_RETURN(const auto members,
                    node::ParseInitialCluster(InitialCluster(member),
-                                               member.initial_cluster_token));
+                                             member.initial_cluster_token));
   if (members.size() > 1) {
     return InvalidArgumentError(
         "--standby-of runs a single member, but --initial-cluster names " +
         std::to_string(members.size()) + "; add the others after promotion");
   }
   return node::FindLocalMember(members, member.name,
-                                 member.initial_advertise_peer_urls)
+                               member.initial_advertise_peer_urls)
       .status();
 }
 

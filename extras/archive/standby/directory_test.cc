@@ -7,8 +7,8 @@
 #include <memory>
 #include <string>
 
-#include "extras/archive/format/records.h"
 #include "base/testing/fake_env.h"
+#include "extras/archive/format/records.h"
 #include "node/testing/sim_node.h"
 #include "node/testing/sim_primary.h"
 

@@ -7,13 +7,13 @@
 #include <utility>
 #include <vector>
 
-#include "extras/archive/store/names.h"
 #include "base/bytes.h"
 #include "base/mutex.h"
 #include "base/posix/owner.h"
 #include "base/random.h"
 #include "base/shortage.h"
 #include "base/strings.h"
+#include "extras/archive/store/names.h"
 
 namespace strata::archive {
 namespace {

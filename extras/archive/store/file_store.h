@@ -4,9 +4,9 @@
 #include <memory>
 #include <string>
 
-#include "extras/archive/store/object_store.h"
 #include "base/env.h"
 #include "base/loop.h"
+#include "extras/archive/store/object_store.h"
 
 namespace strata::archive {
 

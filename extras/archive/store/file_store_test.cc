@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "extras/archive/store/open.h"
-#include "extras/archive/store/testing/contract.h"
 #include "base/check.h"
 #include "base/testing/fake_env.h"
+#include "extras/archive/store/open.h"
+#include "extras/archive/store/testing/contract.h"
 
 namespace strata::archive {
 namespace {

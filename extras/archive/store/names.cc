@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "extras/archive/store/object_store.h"
 #include "base/text.h"
+#include "extras/archive/store/object_store.h"
 
 namespace strata::archive {
 

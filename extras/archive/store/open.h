@@ -6,11 +6,11 @@
 #include <string>
 #include <string_view>
 
-#include "extras/archive/store/object_store.h"
 #include "base/env.h"
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/status.h"
+#include "extras/archive/store/object_store.h"
 #include "strata/archive_options.h"
 
 namespace strata::archive {

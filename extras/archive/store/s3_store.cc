@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "extras/archive/store/names.h"
 #include "base/text.h"
+#include "extras/archive/store/names.h"
 
 namespace strata::archive {
 namespace {

@@ -108,15 +108,14 @@ StatusOr<node::BaseCall> Archiver::RequestBase(uint64_t ticket) {
     Wake();
     return node::BaseCall{.ticket = ticket};
   }
-  if (ticket > published_.base_ticket)
-    return node::BaseCall{.ticket = ticket};
+  if (ticket > published_.base_ticket) return node::BaseCall{.ticket = ticket};
   const StatusOr<BaseName>& base = published_.base;
   if (!base.ok()) {
     return FailedPreconditionError("cannot take a base: " +
                                    base.status().message());
   }
   return node::BaseCall{ticket, TimelineText(base->timeline),
-                          base->position.revision.value()};
+                        base->position.revision.value()};
 }
 
 void Archiver::EndBaseRequests(uint64_t ticket,

@@ -5,6 +5,10 @@
 #include <optional>
 #include <string>
 
+#include "base/env.h"
+#include "base/logger.h"
+#include "base/loop.h"
+#include "base/mutex.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/writer/backlog.h"
 #include "extras/archive/writer/base_taker.h"
@@ -13,10 +17,6 @@
 #include "extras/archive/writer/locator.h"
 #include "extras/archive/writer/retention.h"
 #include "extras/archive/writer/source.h"
-#include "base/env.h"
-#include "base/logger.h"
-#include "base/loop.h"
-#include "base/mutex.h"
 #include "node/common/base_call.h"
 #include "node/stats/archive_stats.h"
 #include "strata/archive_options.h"

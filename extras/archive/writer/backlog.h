@@ -9,14 +9,14 @@
 #include <string>
 #include <string_view>
 
-#include "extras/archive/format/names.h"
-#include "extras/archive/format/records.h"
-#include "extras/archive/writer/commit_clock.h"
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "base/types.h"
-#include "raft/types.h"
+#include "extras/archive/format/names.h"
+#include "extras/archive/format/records.h"
+#include "extras/archive/writer/commit_clock.h"
 #include "node/state/entry_observer.h"
+#include "raft/types.h"
 
 namespace strata::archive {
 

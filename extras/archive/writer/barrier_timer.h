@@ -3,9 +3,9 @@
 #include <atomic>
 #include <optional>
 
+#include "base/loop.h"
 #include "extras/archive/writer/commit_clock.h"
 #include "extras/archive/writer/source.h"
-#include "base/loop.h"
 
 namespace strata::archive {
 

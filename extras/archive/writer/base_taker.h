@@ -7,14 +7,14 @@
 #include <optional>
 #include <utility>
 
+#include "base/loop.h"
+#include "base/mutex.h"
+#include "base/status.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/format/base.h"
 #include "extras/archive/writer/backlog.h"
 #include "extras/archive/writer/source.h"
 #include "extras/archive/writer/timeline_writer.h"
-#include "base/loop.h"
-#include "base/mutex.h"
-#include "base/status.h"
 
 namespace strata::archive {
 

@@ -2,10 +2,10 @@
 
 #include <string>
 
-#include "extras/archive/format/names.h"
 #include "base/env.h"
 #include "base/status.h"
 #include "base/types.h"
+#include "extras/archive/format/names.h"
 
 namespace strata::archive {
 

@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/status.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/writer/proof.h"
-#include "base/status.h"
 
 namespace strata::archive {
 

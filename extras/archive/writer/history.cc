@@ -5,11 +5,11 @@
 #include <string_view>
 #include <variant>
 
+#include "base/base64.h"
+#include "base/bytes.h"
 #include "extras/archive/format/passwords.h"
 #include "extras/archive/format/segment.h"
 #include "extras/archive/writer/log_range.h"
-#include "base/base64.h"
-#include "base/bytes.h"
 #include "node/auth/password.h"
 #include "node/cluster/lineage/history.h"
 #include "node/state/command.h"
@@ -26,9 +26,9 @@ bool IsUnique(const LocalEntry& entry) {
   }
   const StatusOr<node::Command> command =
       node::DecodeCommand({.term = entry.term,
-                             .index = entry.position.index,
-                             .type = entry.type,
-                             .data = std::string(entry.data)});
+                           .index = entry.position.index,
+                           .type = entry.type,
+                           .data = std::string(entry.data)});
   if (!command.ok()) return false;
   if (const auto* change = std::get_if<raft::ConfChange>(&*command)) {
     return change->id != 0;

@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
+#include "base/env.h"
+#include "base/logger.h"
 #include "extras/archive/format/segment.h"
 #include "extras/archive/writer/backlog.h"
 #include "extras/archive/writer/source.h"
-#include "base/env.h"
-#include "base/logger.h"
 #include "raft/types.h"
 
 namespace strata::archive {

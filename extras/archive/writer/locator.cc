@@ -28,7 +28,7 @@ Status ReplacedError(const std::string& record) {
 Locator::Locator(Deps deps, LogIndex opened)
     : deps_(std::move(deps)),
       path_(node::layout::InMember(deps_.data_dir,
-                                     node::layout::kArchiveBookmark)),
+                                   node::layout::kArchiveBookmark)),
       finder_(deps_.archive, deps_.history, deps_.source),
       forced_(deps_.force_new_cluster),
       recovered_(deps_.recovering) {

@@ -6,16 +6,16 @@
 #include <string>
 #include <utility>
 
+#include "base/env.h"
+#include "base/logger.h"
+#include "base/loop.h"
+#include "base/status.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/writer/bookmark.h"
 #include "extras/archive/writer/history.h"
 #include "extras/archive/writer/source.h"
 #include "extras/archive/writer/timeline_finder.h"
 #include "extras/archive/writer/timeline_writer.h"
-#include "base/env.h"
-#include "base/logger.h"
-#include "base/loop.h"
-#include "base/status.h"
 
 namespace strata::archive {
 

@@ -4,8 +4,8 @@
 
 #include "extras/archive/writer/backlog.h"
 #include "extras/archive/writer/source.h"
-#include "node/node.h"
 #include "node/common/options.h"
+#include "node/node.h"
 
 namespace strata::archive {
 

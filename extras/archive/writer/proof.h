@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/status.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/writer/history.h"
-#include "base/status.h"
 
 // Whether a timeline is this store's own history. Cluster ids, terms and
 // indexes prove nothing: they repeat after a restore, in a copy of a directory,

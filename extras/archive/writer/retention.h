@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "extras/archive/format/archive.h"
 #include "base/loop.h"
 #include "base/status.h"
+#include "extras/archive/format/archive.h"
 #include "strata/types.h"
 
 namespace strata::archive {

@@ -6,16 +6,16 @@
 #include <string>
 #include <utility>
 
+#include "base/bytes.h"
+#include "base/loop/timer_queue.h"
+#include "base/posix/environment.h"
 #include "extras/archive/store/file_store.h"
 #include "extras/archive/store/url.h"
 #include "extras/archive/writer/bookmark.h"
 #include "extras/archive/writer/node_source.h"
 #include "extras/archive/writer/s3_driver.h"
-#include "base/bytes.h"
-#include "base/loop/timer_queue.h"
-#include "base/posix/environment.h"
-#include "node/directory/data_dir.h"
 #include "node/common/layout.h"
+#include "node/directory/data_dir.h"
 
 namespace strata::archive {
 namespace {
@@ -134,9 +134,9 @@ Service::~Service() {
 }
 
 bool Service::HasTimeline() const {
-  const StatusOr<Bookmark> bookmark =
-      ReadBookmark(env_, node::layout::InMember(
-                             node_.data_dir, node::layout::kArchiveBookmark));
+  const StatusOr<Bookmark> bookmark = ReadBookmark(
+      env_,
+      node::layout::InMember(node_.data_dir, node::layout::kArchiveBookmark));
   return bookmark.ok() && bookmark->timeline != TimelineId();
 }
 

@@ -6,6 +6,10 @@
 #include <memory>
 #include <optional>
 
+#include "base/env.h"
+#include "base/logger.h"
+#include "base/loop.h"
+#include "base/mutex.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/store/object_store.h"
 #include "extras/archive/writer/archiver.h"
@@ -13,12 +17,8 @@
 #include "extras/archive/writer/barrier_timer.h"
 #include "extras/archive/writer/destination.h"
 #include "extras/archive/writer/source.h"
-#include "base/env.h"
-#include "base/logger.h"
-#include "base/loop.h"
-#include "base/mutex.h"
-#include "node/node.h"
 #include "node/common/options.h"
+#include "node/node.h"
 #include "node/stats/archive_stats.h"
 #include "strata/archive_options.h"
 

@@ -6,11 +6,11 @@
 #include <optional>
 #include <vector>
 
-#include "extras/archive/format/records.h"
-#include "extras/archive/format/segment.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/store/store.h"
+#include "extras/archive/format/records.h"
+#include "extras/archive/format/segment.h"
 
 namespace strata::archive {
 

@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
+#include "base/status.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/writer/history.h"
 #include "extras/archive/writer/source.h"
 #include "extras/archive/writer/timeline_writer.h"
-#include "base/status.h"
 
 namespace strata::archive {
 

@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/status.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/writer/history.h"
 #include "extras/archive/writer/proof.h"
-#include "base/status.h"
 
 namespace strata::archive {
 

@@ -2,9 +2,9 @@
 
 #include <string_view>
 
+#include "rpc/api/stream.h"
 #include "rpc/channel/channel.h"
 #include "rpc/channel/refusals.h"
-#include "rpc/api/stream.h"
 
 namespace strata::proxy {
 

@@ -60,8 +60,9 @@ Translators::value_type RemovesFrom() {
 }
 
 // Returns the function that adds or removes the key prefix in one of etcd's
-// messages, or null if the message has no keys. tests/library/proto/ checks that these
-// functions change exactly the keys that rpc/api/message_table.h lists.
+// messages, or null if the message has no keys. tests/library/proto/ checks
+// that these functions change exactly the keys that rpc/api/message_table.h
+// lists.
 Translate TranslatorOf(const Descriptor* message) {
   static const auto* const kTranslators =
       new Translators{AddsTo<etcdserverpb::RangeRequest>(),

@@ -5,9 +5,9 @@
 #include "base/wire_fields.h"
 
 // Adds and removes the proxy's key prefix (--namespace) in the messages of
-// node/proto/strata.proto, which have no generated code. The schema of a message
-// says which of its fields are keys. Both functions return false if the message
-// is malformed.
+// node/proto/strata.proto, which have no generated code. The schema of a
+// message says which of its fields are keys. Both functions return false if the
+// message is malformed.
 namespace strata::proxy {
 
 // Both functions edit the encoded message in place, and return false if it is

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "rpc/channel/channel.h"
 #include "node/proto/rpc.pb.h"
+#include "rpc/channel/channel.h"
 
 namespace strata::proxy {
 

@@ -10,11 +10,11 @@
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/status.h"
-#include "rpc/channel/channel.h"
-#include "rpc/channel/watches.h"
 #include "extras/proxy/watch/group.h"
 #include "extras/proxy/watch/watcher.h"
 #include "node/proto/rpc.pb.h"
+#include "rpc/channel/channel.h"
+#include "rpc/channel/watches.h"
 
 namespace strata::proxy {
 

@@ -7,9 +7,9 @@
 
 #include "base/lifetime.h"
 #include "base/status.h"
-#include "rpc/channel/channel.h"
 #include "extras/proxy/watch/watcher.h"
 #include "node/proto/rpc.pb.h"
+#include "rpc/channel/channel.h"
 
 namespace strata::proxy {
 

@@ -5,11 +5,11 @@
 #include <string>
 
 #include "base/logger.h"
-#include "rpc/channel/channel.h"
 #include "extras/proxy/cluster/callers.h"
 #include "extras/proxy/watch/upstream.h"
 #include "extras/proxy/watch/watch_authorizer.h"
 #include "rpc/api/stream.h"
+#include "rpc/channel/channel.h"
 
 namespace strata::proxy {
 

@@ -13,8 +13,8 @@
 #include "base/limits.h"
 #include "base/random.h"
 #include "base/testing/sim_loop.h"
-#include "extras/proxy/testing/fake_cluster.h"
 #include "engine/requests.h"
+#include "extras/proxy/testing/fake_cluster.h"
 
 namespace strata::proxy {
 namespace {

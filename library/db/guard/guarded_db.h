@@ -5,12 +5,12 @@
 #include <type_traits>
 #include <utility>
 
+#include "engine/store/txn_writes.h"
 #include "library/db/forwarding_db.h"
 #include "library/db/guard/guard.h"
 #include "library/db/guard/readers.h"
 #include "library/db/txn/outside_writes.h"
 #include "library/db/txn_shape.h"
-#include "engine/store/txn_writes.h"
 #include "strata/db.h"
 
 namespace strata::api {

@@ -4,9 +4,9 @@
 #include <iterator>
 #include <utility>
 
+#include "engine/store/own_compares.h"
 #include "library/db/reads.h"
 #include "library/db/session_lease.h"
-#include "engine/store/own_compares.h"
 
 namespace strata::api {
 namespace {

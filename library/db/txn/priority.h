@@ -12,11 +12,11 @@
 namespace strata::api {
 
 // Keeps other processes from starving a transaction. The transaction claims the
-// keys that it reads, by granting leases with well-known IDs (library/db/txn/claims.h).
-// Other transactions then delay the commits that would change those keys.
-// Waiting transactions queue by tickets, which are leases too. Like the
-// TurnQueue, this only provides fairness, so after any error the transaction
-// simply continues without it.
+// keys that it reads, by granting leases with well-known IDs
+// (library/db/txn/claims.h). Other transactions then delay the commits that
+// would change those keys. Waiting transactions queue by tickets, which are
+// leases too. Like the TurnQueue, this only provides fairness, so after any
+// error the transaction simply continues without it.
 //
 //   idle      -> queued    takes a ticket, behind those with the same claim
 //   queued    -> settling  it is first, has yielded, and grants its claims

@@ -6,12 +6,12 @@
 #include <unordered_map>
 
 #include "base/host/threads.h"
+#include "engine/store/own_compares.h"
 #include "library/db/keep.h"
 #include "library/db/key_intervals.h"
 #include "library/db/txn/attempt.h"
 #include "library/db/undo/key_rules.h"
 #include "library/db/undo/limits.h"
-#include "engine/store/own_compares.h"
 
 namespace strata::undo {
 namespace {

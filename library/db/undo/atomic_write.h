@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "library/db/undo/change.h"
 #include "engine/key_bounds.h"
+#include "library/db/undo/change.h"
 #include "strata/transaction.h"
 
 namespace strata::undo {

@@ -4,13 +4,13 @@
 #include <string>
 #include <utility>
 
+#include "engine/history/history_gap.h"
 #include "library/db/diff.h"
 #include "library/db/gaps.h"
 #include "library/db/keep.h"
 #include "library/db/key_intervals.h"
 #include "library/db/reads.h"
 #include "library/db/undo/key_rules.h"
-#include "engine/history/history_gap.h"
 #include "strata/sources.h"
 
 namespace strata::undo {

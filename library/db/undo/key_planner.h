@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "library/db/undo/change.h"
 #include "engine/key_bounds.h"
+#include "library/db/undo/change.h"
 #include "strata/db.h"
 
 // Compares a past with the present, for Db::Undo and for `stratactl undo`.

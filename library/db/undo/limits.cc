@@ -4,8 +4,8 @@
 
 #include "base/bytes.h"
 #include "base/etcd_errors.h"
-#include "library/db/txn/commit.h"
 #include "engine/store/own_compares.h"
+#include "library/db/txn/commit.h"
 
 namespace strata::undo {
 

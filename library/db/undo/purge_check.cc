@@ -1,9 +1,9 @@
 #include "library/db/undo/purge_check.h"
 
 #include "base/text.h"
+#include "engine/key_bounds.h"
 #include "library/db/gaps.h"
 #include "library/db/reads.h"
-#include "engine/key_bounds.h"
 
 namespace strata::undo {
 

@@ -5,8 +5,8 @@
 #include <set>
 
 #include "base/text.h"
-#include "library/db/gaps.h"
 #include "engine/key_bounds.h"
+#include "library/db/gaps.h"
 
 namespace strata::undo {
 namespace {

@@ -12,13 +12,13 @@
 #include "base/limits.h"
 #include "base/shortage.h"
 #include "base/text.h"
+#include "engine/errors.h"
 #include "library/db/txn/attempt.h"
 #include "library/db/undo/key_rules.h"
 #include "library/db/undo/limits.h"
 #include "library/db/undo/purge_check.h"
 #include "library/db/undo/remedies.h"
 #include "library/db/undo/revisions.h"
-#include "engine/errors.h"
 
 namespace strata {
 namespace undo {

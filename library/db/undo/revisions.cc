@@ -6,12 +6,12 @@
 #include <utility>
 
 #include "base/text.h"
+#include "engine/history/history_gap.h"
+#include "engine/key_bounds.h"
 #include "library/db/gaps.h"
 #include "library/db/keep.h"
 #include "library/db/undo/extent.h"
 #include "library/db/undo/remedies.h"
-#include "engine/history/history_gap.h"
-#include "engine/key_bounds.h"
 
 namespace strata::undo {
 namespace {

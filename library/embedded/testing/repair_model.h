@@ -279,8 +279,7 @@ class Victim {
         }));
       }
     };
-    map = btree::MapPages(
-        tree, [](const Status&) { return true; }, note);
+    map = btree::MapPages(tree, [](const Status&) { return true; }, note);
     CHECK_EQ(map.faults, 0u);
   }
 

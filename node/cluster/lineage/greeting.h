@@ -28,7 +28,8 @@ struct Greeting {
   bool lists_other_cluster = false;
   Term term = {};            // raft's
   LogIndex last_index = {};  // of its log
-  // A process that must not run as the receiver: node/cluster/members/stand_ins.h.
+  // A process that must not run as the receiver:
+  // node/cluster/members/stand_ins.h.
   uint64_t outdated_process = 0;
 
   History history = {};

@@ -11,8 +11,8 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "engine/store/store.h"
-#include "raft/types.h"
 #include "node/cluster/lineage/history.h"
+#include "raft/types.h"
 
 namespace strata::node {
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "node/directory/opening.h"
 #include "node/common/errors.h"
+#include "node/directory/opening.h"
 
 namespace strata::node {
 namespace {

@@ -8,9 +8,9 @@
 #include <variant>
 
 #include "base/wire.h"
-#include "node/proto/raft_internal.pb.h"
-#include "node/directory/opening.h"
 #include "node/common/options.h"
+#include "node/directory/opening.h"
+#include "node/proto/raft_internal.pb.h"
 #include "node/state/command.h"
 #include "snapshot/snap_file.h"
 #include "strata/level.h"

@@ -3,8 +3,8 @@
 #include <string>
 
 #include "base/types.h"
-#include "raft/types.h"
 #include "node/cluster/members/member_context.h"
+#include "raft/types.h"
 
 // Logs changes of the cluster with etcd's messages and field names. Scripts
 // wait for these lines, so their wording is an interface. Any thread.

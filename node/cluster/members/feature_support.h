@@ -11,9 +11,9 @@
 #include "base/mutex.h"
 #include "base/status.h"
 #include "base/types.h"
-#include "node/common/feature.h"
 #include "node/cluster/members/leader_client.h"
 #include "node/cluster/members/member_context.h"
+#include "node/common/feature.h"
 
 namespace strata::node {
 

@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "engine/store/store.h"
-#include "raft/shell/message_guard.h"
 #include "node/cluster/members/divergence_check.h"
 #include "node/cluster/members/member_context.h"
 #include "node/cluster/members/peer_gate.h"
+#include "raft/shell/message_guard.h"
 
 namespace strata::node {
 

@@ -7,9 +7,9 @@
 
 #include "base/bytes.h"
 #include "base/strings.h"
-#include "node/directory/identity.h"
-#include "node/common/errors.h"
 #include "node/cluster/members/releases.h"
+#include "node/common/errors.h"
+#include "node/directory/identity.h"
 #include "node/state/cluster.h"
 #include "node/state/new_voter.h"
 

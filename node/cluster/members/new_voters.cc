@@ -5,8 +5,8 @@
 
 #include "base/bytes.h"
 #include "base/strings.h"
-#include "raft/shell/transport.h"
 #include "node/cluster/members/leader_client.h"
+#include "raft/shell/transport.h"
 
 namespace strata::node {
 namespace {

@@ -6,8 +6,8 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/strings.h"
-#include "node/directory/identity.h"
 #include "node/cluster/members/key_comparison.h"
+#include "node/directory/identity.h"
 
 namespace strata::node {
 namespace {

@@ -10,12 +10,12 @@
 
 #include "base/mutex.h"
 #include "engine/store/store.h"
-#include "raft/shell/transport.h"
 #include "node/cluster/lineage/greeting.h"
 #include "node/cluster/members/member_context.h"
 #include "node/cluster/members/peer_report.h"
 #include "node/cluster/members/quorum_witness.h"
 #include "node/cluster/members/stand_ins.h"
+#include "raft/shell/transport.h"
 
 namespace strata::node {
 

@@ -3,9 +3,9 @@
 #include <optional>
 #include <utility>
 
-#include "raft/shell/transport.h"
 #include "node/cluster/members/event_log.h"
 #include "node/state/removed.h"
+#include "raft/shell/transport.h"
 
 namespace strata::node {
 

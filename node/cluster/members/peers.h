@@ -1,7 +1,7 @@
 #pragma once
 
-#include "raft/types.h"
 #include "node/cluster/members/member_context.h"
+#include "raft/types.h"
 #include "snapshot/snap_file.h"
 
 namespace strata::node {

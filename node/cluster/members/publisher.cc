@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/limits.h"
-#include "node/directory/opening.h"
 #include "node/common/errors.h"
+#include "node/directory/opening.h"
 
 namespace strata::node {
 namespace {

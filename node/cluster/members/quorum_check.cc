@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "raft/shell/transport.h"
 #include "node/common/errors.h"
+#include "raft/shell/transport.h"
 
 namespace strata::node {
 namespace {

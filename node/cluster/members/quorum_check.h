@@ -4,8 +4,8 @@
 
 #include "base/status.h"
 #include "base/types.h"
-#include "raft/types.h"
 #include "node/cluster/members/member_context.h"
+#include "raft/types.h"
 #include "snapshot/snap_file.h"
 
 namespace strata::node {

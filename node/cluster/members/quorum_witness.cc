@@ -10,9 +10,9 @@
 #include "base/env.h"
 #include "base/mutex.h"
 #include "base/wire.h"
-#include "node/proto/raft_internal.pb.h"
 #include "node/common/layout.h"
 #include "node/limits/space/disk_space.h"
+#include "node/proto/raft_internal.pb.h"
 
 namespace strata::node {
 namespace {

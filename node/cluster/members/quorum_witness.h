@@ -4,10 +4,10 @@
 #include <memory>
 #include <optional>
 
-#include "raft/options.h"
-#include "node/directory/data_dir.h"
 #include "node/cluster/lineage/quorum_record.h"
 #include "node/cluster/members/member_context.h"
+#include "node/directory/data_dir.h"
+#include "raft/options.h"
 
 namespace strata::node {
 

@@ -6,9 +6,9 @@
 
 #include "base/bytes.h"
 #include "base/strings.h"
+#include "node/cluster/rejoin/old_files.h"
 #include "node/directory/identity.h"
 #include "node/directory/start_plan.h"
-#include "node/cluster/rejoin/old_files.h"
 #include "node/state/removed.h"
 
 namespace strata::node::rejoin {

@@ -7,12 +7,12 @@
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/random.h"
-#include "raft/shell/transport.h"
-#include "node/node.h"
-#include "node/common/options.h"
 #include "node/cluster/rejoin/progress.h"
 #include "node/cluster/rejoin/protocol.h"
 #include "node/cluster/rejoin/record.h"
+#include "node/common/options.h"
+#include "node/node.h"
+#include "raft/shell/transport.h"
 
 namespace strata::node::rejoin {
 

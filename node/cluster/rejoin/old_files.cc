@@ -5,8 +5,8 @@
 #include <system_error>
 #include <vector>
 
-#include "node/directory/data_dir.h"
 #include "node/common/layout.h"
+#include "node/directory/data_dir.h"
 #include "wal/wal.h"
 
 namespace strata::node::rejoin {

@@ -5,8 +5,8 @@
 
 #include "base/env.h"
 #include "base/status.h"
-#include "node/directory/start_plan.h"
 #include "node/common/options.h"
+#include "node/directory/start_plan.h"
 
 // The files that a member had before it rejoined. They move to
 // DATA_DIR/member/set-aside/N, and a separate log to WAL_DIR.set-aside/N/wal,

@@ -8,9 +8,9 @@
 
 #include "base/status.h"
 #include "base/types.h"
-#include "node/directory/log_summary.h"
 #include "node/cluster/lineage/data_summary.h"
 #include "node/common/options.h"
+#include "node/directory/log_summary.h"
 #include "snapshot/snap_file.h"
 #include "strata/level.h"
 

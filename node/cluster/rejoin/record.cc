@@ -2,8 +2,8 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
-#include "node/common/layout.h"
 #include "node/cluster/rejoin/fields.h"
+#include "node/common/layout.h"
 
 namespace strata::node::rejoin {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "node/cluster/rejoin/stored_data.h"
 #include "node/directory/data_dir.h"
 #include "node/directory/identity.h"
-#include "node/cluster/rejoin/stored_data.h"
 
 namespace strata::node::rejoin {
 namespace {

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "base/status.h"
-#include "node/directory/start_plan.h"
 #include "node/cluster/rejoin/context.h"
 #include "node/cluster/rejoin/strand.h"
 #include "node/cluster/rejoin/survey.h"
+#include "node/directory/start_plan.h"
 
 namespace strata::node::rejoin {
 

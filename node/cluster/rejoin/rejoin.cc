@@ -4,16 +4,16 @@
 
 #include "base/check.h"
 #include "base/shortage.h"
-#include "raft/log.h"
-#include "node/directory/data_dir.h"
-#include "node/directory/first_log.h"
-#include "node/directory/member_level.h"
-#include "node/common/layout.h"
 #include "node/cluster/rejoin/admissions.h"
 #include "node/cluster/rejoin/applicant.h"
 #include "node/cluster/rejoin/monitor.h"
 #include "node/cluster/rejoin/old_files.h"
+#include "node/common/layout.h"
+#include "node/directory/data_dir.h"
+#include "node/directory/first_log.h"
+#include "node/directory/member_level.h"
 #include "node/state/removed.h"
+#include "raft/log.h"
 #include "wal/wal.h"
 
 namespace strata::node::rejoin {

@@ -5,14 +5,14 @@
 #include <string>
 
 #include "base/status.h"
-#include "node/directory/start_plan.h"
-#include "node/node.h"
-#include "node/common/options.h"
 #include "node/cluster/rejoin/context.h"
 #include "node/cluster/rejoin/founding.h"
 #include "node/cluster/rejoin/protocol.h"
 #include "node/cluster/rejoin/recovery.h"
 #include "node/cluster/rejoin/strand.h"
+#include "node/common/options.h"
+#include "node/directory/start_plan.h"
+#include "node/node.h"
 
 namespace strata::node::rejoin {
 

@@ -3,9 +3,9 @@
 #include <memory>
 
 #include "engine/meta.h"
+#include "node/cluster/lineage/tracker.h"
 #include "node/directory/data_dir.h"
 #include "node/directory/read_only_store.h"
-#include "node/cluster/lineage/tracker.h"
 
 namespace strata::node::rejoin {
 namespace {

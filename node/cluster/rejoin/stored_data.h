@@ -1,9 +1,9 @@
 #pragma once
 
 #include "base/status.h"
-#include "node/directory/log_summary.h"
 #include "node/cluster/lineage/data_summary.h"
 #include "node/cluster/rejoin/context.h"
+#include "node/directory/log_summary.h"
 
 // Describes the data of a member that runs no node. Changes no file.
 namespace strata::node::rejoin {

@@ -5,10 +5,10 @@
 #include <vector>
 
 #include "base/status.h"
-#include "node/node.h"
 #include "node/cluster/rejoin/context.h"
 #include "node/cluster/rejoin/protocol.h"
 #include "node/cluster/rejoin/strand.h"
+#include "node/node.h"
 
 // Concurrent queries of several members. Each `done` runs on the strand.
 namespace strata::node::rejoin {

@@ -173,7 +173,7 @@ CallerUsage CallerAccount::Usage(Time now) const {
   const Totals totals = ReadTotals(now);
   const Totals& then = samples_[oldest_];
   const double seconds = std::max(1.0, InSeconds(now - then.at));
-  const auto rate = [&](uint64_t Totals::*total) {
+  const auto rate = [&](uint64_t Totals::* total) {
     return static_cast<double>(totals.*total - then.*total) / seconds;
   };
   return {

@@ -87,8 +87,7 @@ void Enqueue(ReadPool* pool, LongRead<Reads> read,
   const void* connection =
       read.call == nullptr ? nullptr : read.call->account();
   const auto shared = std::make_shared<LongRead<Reads>>(std::move(read));
-  pool->Add(
-      connection, [shared] { return shared->RunSlice(); }, priority);
+  pool->Add(connection, [shared] { return shared->RunSlice(); }, priority);
 }
 
 bool IsBusy(ReadPool* pool, const CallBudget* call) {

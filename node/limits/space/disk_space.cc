@@ -129,7 +129,7 @@ void DiskSpace::Stop() {
 }
 
 void DiskSpace::RefreshAfter(Duration delay,
-                             std::atomic<bool> DiskSpace::*posted) {
+                             std::atomic<bool> DiskSpace::* posted) {
   if (store_ == nullptr || (this->*posted).exchange(true)) return;
   const auto refresh = [weak = weak_from_this(), posted] {
     if (const auto self = weak.lock()) {

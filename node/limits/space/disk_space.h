@@ -91,7 +91,7 @@ class DiskSpace : public std::enable_shared_from_this<DiskSpace> {
   };
 
   static Sizes SizesOf(const NodeOptions& options);
-  void RefreshAfter(Duration delay, std::atomic<bool> DiskSpace::*posted);
+  void RefreshAfter(Duration delay, std::atomic<bool> DiskSpace::* posted);
   int64_t NeededReserve(int64_t backlog) REQUIRES(mutex_);
   int64_t TombstoneBytes() REQUIRES(mutex_);
   int64_t Measure() REQUIRES(mutex_);

@@ -10,8 +10,8 @@
 #include "node/limits/tenants/limit.h"
 #include "node/limits/tenants/usage.h"
 
-// The messages of the service Tenants in node/proto/strata.proto. The log and the
-// database store some of them too: see format.md.
+// The messages of the service Tenants in node/proto/strata.proto. The log and
+// the database store some of them too: see format.md.
 namespace strata::wire {
 
 void Fields(auto& io, std::pair<std::string, node::PrefixLimit>& m) {

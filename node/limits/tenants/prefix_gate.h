@@ -4,10 +4,10 @@
 
 #include "base/status.h"
 #include "engine/store/store.h"
-#include "node/proto/raft_internal.pb.h"
 #include "node/auth/auth_store.h"
 #include "node/limits/tenants/prefix_counter.h"
 #include "node/limits/tenants/prefix_ledger.h"
+#include "node/proto/raft_internal.pb.h"
 
 namespace strata::node {
 

@@ -50,7 +50,7 @@ StatusOr<std::string> EdgeKey(const engine::PinnedReader& reader,
   return std::string(kv.key.substr(0, kMaxPrefixBytes));
 }
 
-void KeepIfLarge(const PrefixSize& size, double PrefixSize::*measure,
+void KeepIfLarge(const PrefixSize& size, double PrefixSize::* measure,
                  size_t max, std::vector<PrefixSize>* largest) {
   // Before its equals, so that a prefix is kept if one below it is.
   const auto place = std::ranges::lower_bound(*largest, size.*measure,

@@ -2,8 +2,8 @@
 
 #include "base/status.h"
 #include "engine/store/store.h"
-#include "node/proto/raft_internal.pb.h"
 #include "node/limits/tenants/limit.h"
+#include "node/proto/raft_internal.pb.h"
 
 namespace strata::node {
 

@@ -12,8 +12,8 @@
 
 #include "base/histogram.h"
 #include "base/limits.h"
-#include "node/proto/raft_internal.pb.h"
 #include "node/common/errors.h"
+#include "node/proto/raft_internal.pb.h"
 
 namespace strata::node {
 

@@ -5,8 +5,8 @@
 
 #include "base/status.h"
 #include "base/types.h"
-#include "raft/types.h"
 #include "node/replication/shared/envelope.h"
+#include "raft/types.h"
 #include "strata/replication.h"
 
 namespace strata::node {

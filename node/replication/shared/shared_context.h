@@ -19,11 +19,11 @@
 #include "base/mutex.h"
 #include "base/status.h"
 #include "engine/store/store.h"
-#include "raft/shell/machine.h"
 #include "node/common/options.h"
 #include "node/replication/shared/guarded_log.h"
 #include "node/replication/shared/log_state.h"
 #include "node/stats/node_stats.h"
+#include "raft/shell/machine.h"
 
 namespace strata::node {
 

@@ -14,7 +14,6 @@
 #include "base/random.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/meta.h"
-#include "raft/shell/incoming_snapshot.h"
 #include "node/directory/stored_cluster.h"
 #include "node/replication/shared/envelope.h"
 #include "node/replication/shared/fetch_snapshot.h"
@@ -22,6 +21,7 @@
 #include "node/replication/shared/log_state.h"
 #include "node/replication/shared/shared_context.h"
 #include "node/state/cluster.h"
+#include "raft/shell/incoming_snapshot.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::node {

@@ -4,8 +4,8 @@
 #include <functional>
 
 #include "base/status.h"
-#include "node/directory/data_dir.h"
 #include "node/common/options.h"
+#include "node/directory/data_dir.h"
 
 namespace strata::node {
 

@@ -9,8 +9,8 @@
 
 #include "base/limits.h"
 #include "base/loop/run_and_wait.h"
-#include "node/proto/raft_internal.pb.h"
 #include "node/common/errors.h"
+#include "node/proto/raft_internal.pb.h"
 #include "node/replication/shared/shared_dir.h"
 
 namespace strata::node {

@@ -9,11 +9,11 @@
 #include "engine/key_value.h"
 #include "engine/meta.h"
 #include "engine/store/store.h"
-#include "raft/shell/incoming_snapshot.h"
 #include "node/directory/identity.h"
 #include "node/directory/restore.h"
 #include "node/directory/stored_cluster.h"
 #include "node/state/cluster.h"
+#include "raft/shell/incoming_snapshot.h"
 
 namespace strata::node {
 namespace {

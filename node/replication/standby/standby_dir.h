@@ -6,8 +6,8 @@
 #include "base/logger.h"
 #include "base/status.h"
 #include "base/types.h"
-#include "node/directory/data_dir.h"
 #include "node/common/options.h"
+#include "node/directory/data_dir.h"
 #include "node/replication/entry_source.h"
 
 // A standby's directory has a database and no log. Its position in the source

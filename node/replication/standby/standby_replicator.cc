@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/loop/run_and_wait.h"
-#include "node/directory/data_dir.h"
 #include "node/common/errors.h"
+#include "node/directory/data_dir.h"
 #include "snapshot/snap_file.h"
 
 namespace strata::node {

@@ -12,13 +12,13 @@
 #include "base/mutex.h"
 #include "base/status.h"
 #include "engine/store/store.h"
-#include "raft/shell/machine.h"
 #include "node/common/options.h"
 #include "node/replication/entry_source.h"
 #include "node/replication/replicator.h"
 #include "node/replication/standby/standby_dir.h"
 #include "node/replication/standby/standby_requests.h"
 #include "node/state/cluster.h"
+#include "raft/shell/machine.h"
 
 namespace strata::node {
 

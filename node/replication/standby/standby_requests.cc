@@ -9,8 +9,8 @@
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
 #include "node/common/errors.h"
-#include "node/state/command.h"
 #include "node/limits/tenants/stored_limits.h"
+#include "node/state/command.h"
 
 namespace strata::node {
 namespace {

@@ -9,13 +9,13 @@
 #include <string>
 #include <thread>
 
+#include "base/check.h"
+#include "base/testing/fake_env.h"
+#include "engine/key_value.h"
 #include "extras/archive/restore/open.h"
 #include "extras/archive/restore/scratch_store.h"
 #include "extras/archive/store/testing/memory_store.h"
 #include "extras/archive/writer/s3_driver.h"
-#include "base/check.h"
-#include "base/testing/fake_env.h"
-#include "engine/key_value.h"
 #include "strata/db.h"
 #include "strata/member.h"
 

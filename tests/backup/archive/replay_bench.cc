@@ -13,10 +13,10 @@
 #include <string>
 #include <vector>
 
-#include "extras/archive/restore/open.h"
-#include "extras/archive/restore/testing/source.h"
 #include "base/bytes.h"
 #include "base/random.h"
+#include "extras/archive/restore/open.h"
+#include "extras/archive/restore/testing/source.h"
 
 namespace strata::archive {
 namespace {

@@ -10,12 +10,12 @@
 #include <utility>
 #include <vector>
 
-#include "extras/archive/restore/open.h"
-#include "extras/archive/restore/scratch_store.h"
-#include "extras/archive/restore/verify.h"
 #include "base/check.h"
 #include "base/testing/fake_env.h"
 #include "engine/key_value.h"
+#include "extras/archive/restore/open.h"
+#include "extras/archive/restore/scratch_store.h"
+#include "extras/archive/restore/verify.h"
 #include "strata/db.h"
 #include "tests/harness/memory_log.h"
 

@@ -9,12 +9,12 @@
 #include <string>
 #include <vector>
 
-#include "extras/archive/store/s3/credential_source.h"
-#include "extras/archive/store/s3/signature.h"
-#include "extras/archive/store/s3/upload_headers.h"
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/strings.h"
+#include "extras/archive/store/s3/credential_source.h"
+#include "extras/archive/store/s3/signature.h"
+#include "extras/archive/store/s3/upload_headers.h"
 
 int main(int argc, char** argv) {
   namespace s3 = strata::archive::s3;

@@ -8,10 +8,10 @@
 
 #include "base/loop.h"
 #include "engine/key_value.h"
-#include "raft/group/member.h"
-#include "raft/shell/transport.h"
 #include "node/node.h"
 #include "node/testing/requests.h"
+#include "raft/group/member.h"
+#include "raft/shell/transport.h"
 #include "tests/correctness/faults/program.h"
 
 namespace strata::faults {
@@ -53,13 +53,13 @@ class ServerProgram final : public Program {
     options.wal_segment_bytes = 64 << 10;
     auto program = std::make_unique<ServerProgram>();
     const node::NodeDeps world = {.env = env,
-                                    .loop = program->loop_.get(),
-                                    .flusher = program->flusher_.get(),
-                                    .background = program->background_.get(),
-                                    .transport = &program->transport_,
-                                    .log = program->log_.get(),
-                                    .logger = Logger::Null(),
-                                    .on_fatal = [](const Status&) {}};
+                                  .loop = program->loop_.get(),
+                                  .flusher = program->flusher_.get(),
+                                  .background = program->background_.get(),
+                                  .transport = &program->transport_,
+                                  .log = program->log_.get(),
+                                  .logger = Logger::Null(),
+                                  .on_fatal = [](const Status&) {}};
     ASSIGN_OR_RETURN(program->node_, node::Node::Open(options, world));
     return program;
   }

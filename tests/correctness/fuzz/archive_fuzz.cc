@@ -3,11 +3,11 @@
 
 #include <string>
 
+#include "base/bytes.h"
+#include "base/crc32c.h"
 #include "extras/archive/format/envelope.h"
 #include "extras/archive/format/records.h"
 #include "extras/archive/format/segment.h"
-#include "base/bytes.h"
-#include "base/crc32c.h"
 #include "tests/correctness/fuzz/input.h"
 
 namespace strata::archive {

@@ -8,13 +8,13 @@
 #include <vector>
 
 #include "base/wire.h"
-#include "rpc/channel/codec.h"
-#include "rpc/channel/watches.h"
 #include "engine/key_value.h"
 #include "rpc/api/diff_call.h"
 #include "rpc/api/erase_call.h"
 #include "rpc/api/history_call.h"
 #include "rpc/api/keep_call.h"
+#include "rpc/channel/codec.h"
+#include "rpc/channel/watches.h"
 #include "tests/correctness/fuzz/checks.h"
 #include "tests/correctness/fuzz/input.h"
 

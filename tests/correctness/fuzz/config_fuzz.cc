@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
-#include "extras/archive/store/s3/credentials.h"
 #include "base/check.h"
 #include "base/testing/fake_env.h"
 #include "cmd/ctl/contexts.h"
 #include "cmd/daemon/flags/command_line.h"
+#include "extras/archive/store/s3/credentials.h"
 #include "tests/correctness/fuzz/input.h"
 
 namespace strata::fuzz {

@@ -6,8 +6,8 @@
 #include "base/wire.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/btree/testing/file_testing.h"
-#include "engine/index/run_writer.h"
 #include "engine/history/blocks.h"
+#include "engine/index/run_writer.h"
 #include "engine/meta.h"
 #include "engine/store/deadline_rows.h"
 #include "engine/store/index_files.h"
@@ -209,8 +209,8 @@ std::string MakeIndex() {
   return ReadFile(&env, "index", 1 << 20).value();
 }
 
-// An InternalRaftRequest (node/proto/raft_internal.proto) with a put. Every third is
-// in a transaction, which also deletes a missing key.
+// An InternalRaftRequest (node/proto/raft_internal.proto) with a put. Every
+// third is in a transaction, which also deletes a missing key.
 std::string RequestOf(int64_t revision) {
   constexpr uint32_t kTimeField = 9010;
   constexpr uint32_t kKnownRevisionField = 9013;

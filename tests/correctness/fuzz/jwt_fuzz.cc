@@ -29,11 +29,10 @@ void TestToken(std::string_view input) {
   CHECK_OK(WriteFileAtomically(&env, "keys/secret", kSecret));
   SimWorld world;
   const auto clock = world.NewLoop("clock");
-  const auto tokens =
-      node::JwtTokens::New(
-          {.method = "HS256", .private_key_file = "keys/secret"}, &env,
-          clock.get(), Logger::Null())
-          .value();
+  const auto tokens = node::JwtTokens::New({.method = "HS256",
+                                            .private_key_file = "keys/secret"},
+                                           &env, clock.get(), Logger::Null())
+                          .value();
   const std::string_view head = input.substr(0, input.find('\n'));
   const std::string text =
       EncodeBase64Url(head) + "." + EncodeBase64Url(input.substr(head.size()));

@@ -7,13 +7,13 @@
 #include <vector>
 
 #include "base/check.h"
+#include "node/cluster/lineage/greeting.h"
+#include "node/cluster/rejoin/protocol.h"
+#include "node/cluster/rejoin/recovery_call.h"
 #include "rpc/members/members_json.h"
 #include "rpc/peer/codec.h"
 #include "rpc/peer/identity.h"
 #include "rpc/peer/zstd_stream.h"
-#include "node/cluster/lineage/greeting.h"
-#include "node/cluster/rejoin/protocol.h"
-#include "node/cluster/rejoin/recovery_call.h"
 #include "tests/correctness/fuzz/input.h"
 
 namespace strata::fuzz {

@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "extras/archive/store/s3/responses.h"
-#include "extras/archive/store/s3/role.h"
 #include "base/check.h"
 #include "base/testing/fake_env.h"
+#include "extras/archive/store/s3/responses.h"
+#include "extras/archive/store/s3/role.h"
 #include "tests/correctness/fuzz/input.h"
 
 namespace strata::fuzz {

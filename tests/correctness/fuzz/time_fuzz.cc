@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "base/cli/point_in_time.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "base/time_text.h"
-#include "base/cli/point_in_time.h"
 #include "tests/correctness/fuzz/checks.h"
 #include "tests/correctness/fuzz/input.h"
 

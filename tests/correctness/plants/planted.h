@@ -5,8 +5,9 @@
 #include <vector>
 
 // Injected bugs (mutants) for tests to find. A test that links
-// //tests/correctness/plants:MODULE gets copies of the module's source files that contain
-// all bugs listed for that module, and selects which bug is active.
+// //tests/correctness/plants:MODULE gets copies of the module's source files
+// that contain all bugs listed for that module, and selects which bug is
+// active.
 namespace strata::planted {
 
 struct Mistake {

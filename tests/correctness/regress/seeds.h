@@ -2,9 +2,9 @@
 
 #include <cstdint>
 
-// Simulator runs that once failed, and why. //tests/correctness/sim:sim_test reruns them. A
-// seed reproduces its run only as long as the simulator draws random numbers in
-// the same order; after that it is just one more run.
+// Simulator runs that once failed, and why. //tests/correctness/sim:sim_test
+// reruns them. A seed reproduces its run only as long as the simulator draws
+// random numbers in the same order; after that it is just one more run.
 namespace strata::regress {
 
 struct SimSeed {

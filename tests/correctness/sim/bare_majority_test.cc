@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "raft/log.h"
 #include "node/cluster/rejoin/rejoin.h"
+#include "raft/log.h"
 #include "tests/correctness/sim/cluster.h"
 #include "tests/correctness/sim/stopped_disk.h"
 
@@ -219,8 +219,7 @@ TEST(BareMajorityTest, AMemberStopsIfItsLeaderLacksCommittedEntries) {
 
 TEST(BareMajorityTest,
      AutoRejoinDoesNotReplaceAMemberThatItsLeaderContradicts) {
-  EXPECT_FALSE(
-      node::rejoin::MayHeal(raft::LeaderLacksEntryError(LogIndex(1))));
+  EXPECT_FALSE(node::rejoin::MayHeal(raft::LeaderLacksEntryError(LogIndex(1))));
 }
 
 // All members have lost power in the middle of a write.

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "server/erase_method.h"
 #include "node/common/errors.h"
+#include "server/erase_method.h"
 
 namespace strata::sim {
 namespace {

@@ -117,7 +117,7 @@ Member* Cluster::AddNew(size_t from, MemberId id,
   options.initial_advertise_peer_urls = urls;
   const snapshot::Membership known = members_[from]->node()->membership();
   node::ExistingCluster join{.id = members_[from]->node()->cluster_id(),
-                               .self = id};
+                             .self = id};
   for (const auto& [other, record] : known.members) {
     join.members.push_back(record);
   }
@@ -140,7 +140,7 @@ Member* Cluster::AddEmpty() {
 StatusOr<node::ApplyResult> Cluster::Propose(
     Member* member, etcdserverpb::InternalRaftRequest request) {
   return node::ProposeAndWait(&world_, member->node(), std::move(request),
-                                kPatience);
+                              kPatience);
 }
 
 StatusOr<Revision> Cluster::Put(Member* member, std::string_view key,

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "base/check.h"
-#include "rpc/api/kv_service.h"
 #include "node/limits/load/budget.h"
 #include "node/limits/load/read_pool.h"
+#include "rpc/api/kv_service.h"
 
 namespace strata::sim {
 namespace {

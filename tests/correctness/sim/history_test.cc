@@ -10,8 +10,8 @@
 #include "engine/key_value.h"
 #include "engine/watch/event.h"
 #include "engine/watch/watch_hub.h"
-#include "rpc/locks/claim.h"
 #include "node/testing/requests.h"
+#include "rpc/locks/claim.h"
 #include "tests/correctness/plants/planted.h"
 #include "tests/correctness/sim/cluster.h"
 

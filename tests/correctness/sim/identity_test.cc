@@ -32,8 +32,8 @@ TEST(OperatorTest, HistoriesStayApart) {
         {.seed = seed, .members = members, .auto_rejoin = auto_rejoin});
     EXPECT_EQ(outcome.violation, "")
         << outcome.story
-        << "again: bazel run //tests/correctness/sim -- --operator=1 --seed=" << seed
-        << " --members=" << members << " --auto-rejoin=" << auto_rejoin;
+        << "again: bazel run //tests/correctness/sim -- --operator=1 --seed="
+        << seed << " --members=" << members << " --auto-rejoin=" << auto_rejoin;
   }
 }
 
@@ -379,8 +379,8 @@ TEST(HistoryFormatTest, MarksAndGreetingsOfRelease1Decode) {
                 "\x05\x03\x00\x00\x01\x00\x07\x05\x00\x00\x00\x00\x00\x00"
                 "\x05\x00\x00\x00\x00\x00"sv),
             (node::Greeting{.process = 3,
-                              .has_leader = true,
-                              .history = {.lineage = {.id = 5}}}));
+                            .has_leader = true,
+                            .history = {.lineage = {.id = 5}}}));
 }
 
 TEST(HistoryFormatTest, TheAgeOfAForcingDoesNotDependOnTheReceiversClock) {

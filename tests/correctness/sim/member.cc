@@ -194,8 +194,7 @@ bool Member::RotOpenIndex(Random* random) {
 
 bool Member::ReportsDamage() const {
   return std::ranges::count(node_->alarms(),
-                            node::AlarmRecord{id_, etcdserverpb::CORRUPT}) >
-         0;
+                            node::AlarmRecord{id_, etcdserverpb::CORRUPT}) > 0;
 }
 
 bool Member::SpoilMembersTable(bool ghosts) {
@@ -342,11 +341,11 @@ void Member::StartRejoin(node::rejoin::Start start) {
   rejoin_network_ = network_->NewRejoinNetwork(id_);
   rejoin_ = std::make_unique<node::rejoin::Rejoin>(
       options_, node::rejoin::Deps{.env = env_.get(),
-                                     .loop = background_.get(),
-                                     .network = rejoin_network_.get(),
-                                     .logger = rejoin_logger_,
-                                     .progress = &progress_,
-                                     .random_seed = (seed_ << 20) + lives_});
+                                   .loop = background_.get(),
+                                   .network = rejoin_network_.get(),
+                                   .logger = rejoin_logger_,
+                                   .progress = &progress_,
+                                   .random_seed = (seed_ << 20) + lives_});
   network_->SetRejoin(options_.initial_advertise_peer_urls[0], id_,
                       rejoin_.get());
   start.may_found = may_found_;

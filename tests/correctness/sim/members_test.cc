@@ -5,9 +5,9 @@
 #include "base/check.h"
 #include "engine/store/lease_table.h"
 #include "engine/watch/event.h"
-#include "raft/shell/leadership/log_holds.h"
 #include "node/common/errors.h"
 #include "node/testing/requests.h"
+#include "raft/shell/leadership/log_holds.h"
 #include "tests/correctness/sim/cluster.h"
 #include "tests/correctness/sim/members_fixture.h"
 

@@ -121,16 +121,15 @@ class SimLeaderClient final : public node::LeaderClient {
               std::function<void(const Status&)> reply) override {
     reply(UnavailableError("nobody is there"));
   }
-  void HashKv(
-      MemberId member, Revision revision,
-      std::function<void(StatusOr<node::MemberHash>)> reply) override {
+  void HashKv(MemberId member, Revision revision,
+              std::function<void(StatusOr<node::MemberHash>)> reply) override {
     network_->AskAny(self_, member, [revision, reply](node::Node* node) {
       if (node == nullptr) return reply(errors::TimedOut());
       const auto hash = node->store()->HashKv(revision);
       if (!hash.ok()) return reply(hash.status());
       reply(node::MemberHash{.hash = hash->hash,
-                               .current = hash->current,
-                               .compact_revision = hash->compact_revision});
+                             .current = hash->current,
+                             .compact_revision = hash->compact_revision});
     });
   }
 

@@ -11,9 +11,9 @@
 
 #include "base/random.h"
 #include "base/testing/sim_loop.h"
-#include "raft/shell/transport.h"
-#include "node/node.h"
 #include "node/cluster/rejoin/rejoin.h"
+#include "node/node.h"
+#include "raft/shell/transport.h"
 
 namespace strata::sim {
 

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/types.h"
-#include "raft/message.h"
 #include "node/replication/replicator.h"
+#include "raft/message.h"
 
 namespace strata::sim {
 

@@ -1,5 +1,5 @@
-// The calls of node/cluster/rejoin/protocol.h in the simulated network. They pass
-// through their encoding, as on a real one.
+// The calls of node/cluster/rejoin/protocol.h in the simulated network. They
+// pass through their encoding, as on a real one.
 
 #include <chrono>
 #include <functional>

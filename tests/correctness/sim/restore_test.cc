@@ -57,14 +57,14 @@ class RestoreMistakeTest : public RejoinTest {
     const node::NodeOptions& node = member.options();
     CHECK_OK(
         node::RestoreSnapshot(member.env(),
-                                {.snapshot = "backup",
-                                 .name = node.name,
-                                 .data_dir = node.data_dir,
-                                 .initial_cluster = node.initial_cluster,
-                                 .initial_advertise_peer_urls = {member.url()},
-                                 .skip_hash_check = true,
-                                 .wal_segment_bytes = node.wal_segment_bytes},
-                                Logger::Null()));
+                              {.snapshot = "backup",
+                               .name = node.name,
+                               .data_dir = node.data_dir,
+                               .initial_cluster = node.initial_cluster,
+                               .initial_advertise_peer_urls = {member.url()},
+                               .skip_hash_check = true,
+                               .wal_segment_bytes = node.wal_segment_bytes},
+                              Logger::Null()));
   }
 
   std::array<RecordingLogger, 3> logs_;

@@ -214,8 +214,8 @@ thread_local uint64_t running_seed = 0;
 // A failed CHECK aborts the program without a trace, so print the seed.
 void TellSeed(int signal) {
   std::cerr << "seed=" << running_seed
-            << "\nagain: bazel run //tests/correctness/sim -- --seed=" << running_seed
-            << std::endl;
+            << "\nagain: bazel run //tests/correctness/sim -- --seed="
+            << running_seed << std::endl;
   std::signal(signal, SIG_DFL);
   std::raise(signal);
 }

@@ -63,8 +63,7 @@ class Site {
  private:
   void Step();
   void Write(Member* host);
-  void Heard(node::Node* from, node::Node* to,
-             const raft::Message& message);
+  void Heard(node::Node* from, node::Node* to, const raft::Message& message);
 
   Random random_;
   Cluster cluster_;

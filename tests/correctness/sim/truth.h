@@ -9,8 +9,8 @@
 
 namespace strata::sim {
 
-// The committed changes (tests/correctness/history/truth.h), read from the stores of
-// simulated members.
+// The committed changes (tests/correctness/history/truth.h), read from the
+// stores of simulated members.
 class Truth : public testing::Truth {
  public:
   explicit Truth(SimWorld* world) : world_(world) {}

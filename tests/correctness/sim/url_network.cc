@@ -187,9 +187,9 @@ class UrlLeaderClient final : public node::LeaderClient {
   void Release(MemberId member, Reply<node::MemberRelease> reply) override {
     Ask(member, reply, [](node::Node* node) {
       return node::MemberRelease{.version = node->level().ServerVersion(),
-                                   .knows_new_voters = true,
-                                   .keeps_deadlines = true,
-                                   .keeps_history = true};
+                                 .knows_new_voters = true,
+                                 .keeps_deadlines = true,
+                                 .keeps_history = true};
     });
   }
   void HashKv(MemberId member, Revision revision,
@@ -198,7 +198,7 @@ class UrlLeaderClient final : public node::LeaderClient {
         [revision](node::Node* node) -> StatusOr<node::MemberHash> {
           ASSIGN_OR_RETURN(const auto hash, node->store()->HashKv(revision));
           return node::MemberHash{hash.hash, hash.current,
-                                    hash.compact_revision};
+                                  hash.compact_revision};
         });
   }
 

@@ -9,8 +9,8 @@
 
 #include "base/random.h"
 #include "base/testing/sim_loop.h"
-#include "raft/shell/transport.h"
 #include "node/node.h"
+#include "raft/shell/transport.h"
 
 namespace strata::sim {
 

@@ -235,14 +235,13 @@ void Workload::GoesDown(Member* member) {
 void Workload::Propose(
     const Shared& call,
     std::function<void(const Shared&, const node::ApplyResult&)> done) {
-  call->member->node()->Propose(&call->request,
-                                [this, call, done = std::move(done)](
-                                    StatusOr<node::ApplyResult> result) {
-                                  if (call->ended) return;
-                                  if (!result.ok())
-                                    return End(call, result.status(), "");
-                                  done(call, *result);
-                                });
+  call->member->node()->Propose(
+      &call->request,
+      [this, call, done = std::move(done)](StatusOr<node::ApplyResult> result) {
+        if (call->ended) return;
+        if (!result.ok()) return End(call, result.status(), "");
+        done(call, *result);
+      });
 }
 
 testing::Truth::Asked Workload::Asked(const Shared& call) {
@@ -342,26 +341,27 @@ void Workload::Swap(size_t client, Member* member,
   put->set_key(key);
   put->set_value(value);
   txn->add_failure()->mutable_request_range()->set_key(key);
-  Propose(call, [this, swap](const Shared& ended,
-                             const node::ApplyResult& result) {
-    const auto* answer = std::get_if<TxnResult>(&result);
-    if (answer == nullptr) return truth_->Violated("a txn has another answer");
-    Told(ended, answer->revision.value());
-    const auto* range =
-        answer->succeeded
-            ? nullptr
-            : std::get_if<RangeResult>(&answer->responses.front());
-    truth_->CheckSwap(Asked(ended),
-                      {.key = swap.key,
-                       .expected = swap.expected,
-                       .value = swap.value,
-                       .succeeded = answer->succeeded,
-                       .found = range != nullptr && !range->kvs.empty()},
-                      answer->revision.value());
-    End(ended, Status::Ok(),
-        std::string(answer->succeeded ? "put at " : "other at ") +
-            std::to_string(answer->revision.value()));
-  });
+  Propose(
+      call, [this, swap](const Shared& ended, const node::ApplyResult& result) {
+        const auto* answer = std::get_if<TxnResult>(&result);
+        if (answer == nullptr)
+          return truth_->Violated("a txn has another answer");
+        Told(ended, answer->revision.value());
+        const auto* range =
+            answer->succeeded
+                ? nullptr
+                : std::get_if<RangeResult>(&answer->responses.front());
+        truth_->CheckSwap(Asked(ended),
+                          {.key = swap.key,
+                           .expected = swap.expected,
+                           .value = swap.value,
+                           .succeeded = answer->succeeded,
+                           .found = range != nullptr && !range->kvs.empty()},
+                          answer->revision.value());
+        End(ended, Status::Ok(),
+            std::string(answer->succeeded ? "put at " : "other at ") +
+                std::to_string(answer->revision.value()));
+      });
 }
 
 void Workload::Read(size_t client, Member* member, bool linearizable) {
@@ -475,13 +475,13 @@ void Workload::PutUnderLease(Lease* lease, Member* member) {
   put->set_key(lease->key);
   put->set_value(NewValue(1000 + lease->number));
   put->set_lease(lease->id);
-  member->node()->Propose(&call->request,
-                          [call, lease, id = lease->id](
-                              const StatusOr<node::ApplyResult>& result) {
-                            if (result.ok() && lease->id == id) {
-                              lease->has_key = true;
-                            }
-                          });
+  member->node()->Propose(
+      &call->request,
+      [call, lease, id = lease->id](const StatusOr<node::ApplyResult>& result) {
+        if (result.ok() && lease->id == id) {
+          lease->has_key = true;
+        }
+      });
 }
 
 void Workload::RenewLease(Lease* lease, Member* member) {

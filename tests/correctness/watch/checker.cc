@@ -258,7 +258,7 @@ class WatchChecker {
   size_t Find(const WatchedEvent& event) const {
     for (auto at = std::lower_bound(expected_.begin(), expected_.end(),
                                     event.revision,
-                                    [](const WatchedEvent*e, int64_t rev) {
+                                    [](const WatchedEvent* e, int64_t rev) {
                                       return e->revision < rev;
                                     });
          at != expected_.end() && (*at)->revision == event.revision; ++at) {

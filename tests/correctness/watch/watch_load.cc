@@ -5,9 +5,9 @@
 // One writer changes keys (singly, in transactions and by ranges) and compacts.
 // Watchers, on a quarter as many streams, start at any revision, cancel,
 // restart and read slowly. The server may be killed and restarted during the
-// run. At the end every log is checked (tests/correctness/watch/checker.h), and then
-// mutated to violate each guarantee, to test the checker. Exit code 1 on any
-// violation.
+// run. At the end every log is checked (tests/correctness/watch/checker.h), and
+// then mutated to violate each guarantee, to test the checker. Exit code 1 on
+// any violation.
 #include <grpcpp/grpcpp.h>
 
 #include <atomic>

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/check.h"
-#include "rpc/channel/balancer.h"
 #include "library/client/remote_db.h"
 #include "node/limits/tenants/stored_limits.h"
+#include "rpc/channel/balancer.h"
 #include "tests/correctness/sim/client_network.h"
 #include "tests/correctness/sim/nemesis.h"
 #include "tests/correctness/sim/promises.h"
@@ -180,7 +180,8 @@ ClusterSite::ClusterSite(Run* run, Truth* truth, sim::Cluster* cluster)
   if (has_users_) guest_ = Connect(Text(kGuestName));
   if (run_.Has(Topic::kNetwork)) network_.SetBreaks(300);
   // Flip no bits in open databases. A read that meets one fails, and a client
-  // cannot tell which member has caused the error. tests/correctness/sim covers that fault.
+  // cannot tell which member has caused the error. tests/correctness/sim covers
+  // that fault.
   nemesis_.SpareOpenDatabases();
   nemesis_.Allow([this](Fault fault) { return run_.Has(TopicOf(fault)); });
   nemesis_.Start();

@@ -5,8 +5,8 @@
 #include <map>
 #include <utility>
 
-#include "library/db/keep.h"
 #include "engine/history/keep_requests.h"
+#include "library/db/keep.h"
 
 namespace strata::whole {
 namespace {

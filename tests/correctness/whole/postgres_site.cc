@@ -2,10 +2,10 @@
 #include <memory>
 #include <utility>
 
-#include "tests/harness/eventually.h"
-#include "tests/harness/postgres_server.h"
 #include "tests/correctness/whole/endings.h"
 #include "tests/correctness/whole/process_site.h"
+#include "tests/harness/eventually.h"
+#include "tests/harness/postgres_server.h"
 
 namespace strata::whole {
 namespace {

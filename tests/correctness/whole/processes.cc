@@ -25,8 +25,9 @@ bool ReadMachine(Machine* machine) {
 int RunOnProcesses(int argc, char** argv) {
   Machine machine;
   if (!ReadMachine(&machine)) {
-    std::cerr << "This program needs ports and a directory. Give its arguments "
-                 "to `bazel run //tests/correctness/whole:processes_test --`.\n";
+    std::cerr
+        << "This program needs ports and a directory. Give its arguments "
+           "to `bazel run //tests/correctness/whole:processes_test --`.\n";
     return 2;
   }
   // These features omit retention, because a server compacts by revision count

@@ -207,9 +207,8 @@ void Reader::ReadPresent() {
   const std::string end = std::max(selection.end(), std::string(1, '\0'));
   run_.Trace("range ", selection);
   const Timestamp began = run_.Now();
-  const auto range = scene_.Must("a range", [&](Db* db) {
-    return db->Range({.range = {begin, end}});
-  });
+  const auto range = scene_.Must(
+      "a range", [&](Db* db) { return db->Range({.range = {begin, end}}); });
   if (range->revision < truth_.revision()) {
     run_.Fail("a read has gone back to revision ", range->revision);
   }

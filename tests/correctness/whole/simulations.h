@@ -11,7 +11,8 @@ namespace strata::whole {
 Topics EmbeddedTopics();
 void SimulateEmbedded(Run* run);
 
-// A Client of the simulated cluster of tests/correctness/sim, while faults are injected.
+// A Client of the simulated cluster of tests/correctness/sim, while faults are
+// injected.
 Topics ClusterTopics();
 void SimulateCluster(Run* run);
 

@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "node/common/promote_call.h"
-#include "tests/harness/eventually.h"
 #include "tests/correctness/whole/endings.h"
 #include "tests/correctness/whole/process_site.h"
 #include "tests/correctness/whole/reader.h"
+#include "tests/harness/eventually.h"
 
 namespace strata::whole {
 namespace {

@@ -13,8 +13,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "tests/harness/eventually.h"
 #include "tests/correctness/whole/run.h"
+#include "tests/harness/eventually.h"
 
 namespace strata::whole {
 namespace {

@@ -84,9 +84,7 @@ auto ExpiryModelTest::Reads() -> std::map<std::string, Call> {
       {"deadline",
        [](Db* db) { return to_string(db->GetWithDeadline("a")->has_value()); }},
       {"range",
-       [](Db* db) {
-         return Describe(*db->Range({.range = {"a", "z"}}));
-       }},
+       [](Db* db) { return Describe(*db->Range({.range = {"a", "z"}})); }},
       {"iterator", [](Db* db) { return Join(db->NewIterator()); }},
       {"local", [](Db* db) { return Text(db->NewLocalView()->Get("a")); }},
       {"at", [](Db* db) { return Text(db->NewViewAt(Now())->Get("a")); }},

@@ -169,7 +169,8 @@ class ModelRun {
             .lease = random_.OneIn(8) ? Lease() : LeaseId(),
             .ttl = Ttl()};
   }
-  // Too long to end during the test. tests/correctness/sim/expiry_test.cc lets them end.
+  // Too long to end during the test. tests/correctness/sim/expiry_test.cc lets
+  // them end.
   std::optional<Duration> Ttl() {
     const std::chrono::days ttl(1 + random_.Below(1000));
     if (!has_deadlines_ || !random_.OneIn(3)) return std::nullopt;

@@ -110,9 +110,7 @@ TEST_P(UndoTest, AConfirmedPlanOutlastsWhatDoesNotAlterIt) {
   const std::function<Status()> events[] = {
       [&] { return db_->Compact(Put("b", "")); },
       [&] { return db_->Put("a/new", "").status(); },
-      [&] {
-        return db_->Put({candidate, "ann", lease}).status();
-      }};
+      [&] { return db_->Put({candidate, "ann", lease}).status(); }};
   for (const auto& event : events) {
     const Revision then = Put("a", "1");
     Put("a", "2");

@@ -18,9 +18,9 @@
 #include <vector>
 
 #include "base/status.h"
+#include "strata/client.h"
 #include "strata/election.h"
 #include "strata/lock.h"
-#include "strata/client.h"
 
 namespace strata {
 namespace {

@@ -1,13 +1,13 @@
-#include "base/status.h"
 #include "recipes/testing/make_db.h"
 
 #include <cstdlib>
 #include <string>
 
+#include "base/status.h"
 #include "base/testing/fake_env.h"
+#include "strata/client.h"
 #include "strata/keys.h"
 #include "strata/prefixed.h"
-#include "strata/client.h"
 
 namespace strata {
 namespace {

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "snapshot/db_snapshot.h"
-#include "strata/db.h"
 #include "strata/client.h"
+#include "strata/db.h"
 
 namespace strata {
 namespace {

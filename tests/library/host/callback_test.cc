@@ -19,7 +19,7 @@ namespace {
 // Inside a fault domain, the first would never return, and the second would
 // stop the store.
 void Misbehave() {
-  EXPECT_THROW(operator delete(operator new (size_t{1} << 60)), std::bad_alloc);
+  EXPECT_THROW(operator delete(operator new(size_t{1} << 60)), std::bad_alloc);
   throw std::runtime_error("the user pressed Cancel");
 }
 

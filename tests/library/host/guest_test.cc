@@ -369,7 +369,7 @@ TEST_F(GuestTest, MemberRestartsWithoutACall) {
 
 TEST_F(GuestTest, TheProgramsOwnAllocationsStillThrow) {
   const auto db = Db::Open("db").value();
-  EXPECT_THROW(operator delete(operator new (size_t{1} << 60)), std::bad_alloc);
+  EXPECT_THROW(operator delete(operator new(size_t{1} << 60)), std::bad_alloc);
   EXPECT_TRUE(db->Put("k", "v").ok());
 }
 

@@ -19,9 +19,9 @@
 #include "strata/client.h"
 #include "strata/db.h"
 #include "strata/member.h"
+#include "tests/correctness/plants/planted.h"
 #include "tests/library/host/faults.h"
 #include "tests/library/host/process.h"
-#include "tests/correctness/plants/planted.h"
 
 namespace strata::host_test {
 namespace {

@@ -13,8 +13,8 @@
 #include "base/check.h"
 #include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"
-#include "raft/shell/testing/fakes.h"
 #include "node/state/entry_observer.h"
+#include "raft/shell/testing/fakes.h"
 
 namespace strata::server {
 namespace {
@@ -39,14 +39,14 @@ class SoleFounderTest : public testing::Test, public node::EntryObserver {
     node.btree.initial_mmap_bytes = 1 << 20;
     node.wal_segment_bytes = 64 << 10;
     node_ = node::Node::Open(node, {.env = &env_,
-                                      .loop = loop_.get(),
-                                      .flusher = flusher_.get(),
-                                      .background = background_.get(),
-                                      .transport = &transport_,
-                                      .log = log_.get(),
-                                      .logger = Logger::Null(),
-                                      .on_fatal = [](const Status&) {},
-                                      .observer = this})
+                                    .loop = loop_.get(),
+                                    .flusher = flusher_.get(),
+                                    .background = background_.get(),
+                                    .transport = &transport_,
+                                    .log = log_.get(),
+                                    .logger = Logger::Null(),
+                                    .on_fatal = [](const Status&) {},
+                                    .observer = this})
                 .value();
     watch_ = WatchForOldPeers(&options_, node_.get(), loop_.get(),
                               [this](const Status& why) { fatal_ = why; });

@@ -1,4 +1,5 @@
-// The hand-written codecs agree with protobuf's own for node/proto/strata.proto.
+// The hand-written codecs agree with protobuf's own for
+// node/proto/strata.proto.
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/dynamic_message.h>
 #include <google/protobuf/text_format.h>
@@ -10,14 +11,14 @@
 #include <string>
 
 #include "base/check.h"
+#include "node/common/base_call.h"
+#include "node/common/promote_call.h"
+#include "node/limits/tenants/usage.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/api/diff_call.h"
 #include "rpc/api/erase_call.h"
 #include "rpc/api/history_call.h"
 #include "rpc/api/keep_call.h"
-#include "node/common/base_call.h"
-#include "node/common/promote_call.h"
-#include "node/limits/tenants/usage.h"
 
 namespace strata {
 namespace {
@@ -197,8 +198,8 @@ TEST_F(ProtoCodecsTest, Limits) {
                     .read_bytes_per_second = 9,
                     .report_only = true}}}};
   ExpectSame(node::LimitChange{.remove_all = true,
-                                 .remove = {.prefixes = {{"q", {}}}},
-                                 .set = limits},
+                               .remove = {.prefixes = {{"q", {}}}},
+                               .set = limits},
              "LimitChange", R"(
     caller: "*" prefix: "p" remove_all: true remove { prefixes { prefix: "q" } }
     set { prefixes { prefix: "p" report_only: true max_bytes: 3 max_keys: 4 }
@@ -211,33 +212,33 @@ TEST_F(ProtoCodecsTest, Usage) {
   EXPECT_EQ(node::UsageReport::kQuickRequest,
             Bytes("UsageRequest", "quick: true"));
   const node::CallerUsage caller = {.caller = "c",
-                                      .address = "h",
-                                      .requests = 4,
-                                      .received_bytes = 5,
-                                      .written_bytes = 6,
-                                      .sent_bytes = 7,
-                                      .time = Duration(3),
-                                      .refused = 8,
-                                      .over_limit = 9,
-                                      .delayed = 12,
-                                      .requests_per_second = 0.5,
-                                      .written_bytes_per_second = 1.5,
-                                      .sent_bytes_per_second = 2.5,
-                                      .seconds_per_second = 3.5,
-                                      .watchers = 10,
-                                      .leases = 11};
+                                    .address = "h",
+                                    .requests = 4,
+                                    .received_bytes = 5,
+                                    .written_bytes = 6,
+                                    .sent_bytes = 7,
+                                    .time = Duration(3),
+                                    .refused = 8,
+                                    .over_limit = 9,
+                                    .delayed = 12,
+                                    .requests_per_second = 0.5,
+                                    .written_bytes_per_second = 1.5,
+                                    .sent_bytes_per_second = 2.5,
+                                    .seconds_per_second = 3.5,
+                                    .watchers = 10,
+                                    .leases = 11};
   const node::PrefixUsage prefix = {.prefix = "p",
-                                      .keys = 4,
-                                      .rows = 5,
-                                      .live_bytes = 6,
-                                      .history_bytes = 7,
-                                      .exceeded = 8,
-                                      .estimated = true};
+                                    .keys = 4,
+                                    .rows = 5,
+                                    .live_bytes = 6,
+                                    .history_bytes = 7,
+                                    .exceeded = 8,
+                                    .estimated = true};
   ExpectSame(node::UsageReport{.member = MemberId(UINT64_MAX),
-                                 .limits = {.prefixes = {{"p", {}}}},
-                                 .callers = {caller},
-                                 .limited = {prefix},
-                                 .largest = {{.prefix = "q"}}},
+                               .limits = {.prefixes = {{"p", {}}}},
+                               .callers = {caller},
+                               .limited = {prefix},
+                               .largest = {{.prefix = "q"}}},
              "UsageReport", R"(
     member: 0xffffffffffffffff limits { prefixes { prefix: "p" } }
     callers { caller: "c" address: "h" time_nanos: 3 requests: 4
@@ -286,9 +287,9 @@ TEST_F(ProtoCodecsTest, ArchiveAndStandby) {
              "keep_revision: true");
   ExpectSame(
       node::PromoteResponse{.promoted = true,
-                              .last_revision = 2,
-                              .first_revision = 3,
-                              .remarks = "r"},
+                            .last_revision = 2,
+                            .first_revision = 3,
+                            .remarks = "r"},
       "PromoteResponse",
       R"(promoted: true last_revision: 2 first_revision: 3 remarks: "r")");
 }

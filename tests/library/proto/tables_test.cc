@@ -1,5 +1,5 @@
-// The tables of methods and messages in rpc/api/ describe all of node/proto/, and
-// the proxy translates the keys that they name.
+// The tables of methods and messages in rpc/api/ describe all of node/proto/,
+// and the proxy translates the keys that they name.
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/dynamic_message.h>
 #include <gtest/gtest.h>

@@ -10,9 +10,9 @@
 #include "base/testing/recording_logger.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/store/store.h"
-#include "raft/shell/testing/fakes.h"
 #include "node/replication/shared/envelope.h"
 #include "node/replication/shared/shared_replicator.h"
+#include "raft/shell/testing/fakes.h"
 #include "tests/replication/shared_log/fixture.h"
 
 // Closing an instance whose own disk is full or damaged.
@@ -66,16 +66,16 @@ TEST_F(SharedLogTest, TheStoreClosesAfterAHaltInTheMiddleOfAnEntry) {
   node::NodeOptions options;
   options.replication_timeout = std::chrono::minutes(1);
   const node::NodeDeps world = {.loop = loop.get(),
-                                  .logger = Logger::Null(),
-                                  .on_fatal = nullptr,
-                                  .replication = link.get()};
+                                .logger = Logger::Null(),
+                                .on_fatal = nullptr,
+                                .replication = link.get()};
   node::NodeCounters counters;
   node::SharedReplicator replicator({.options = &options,
-                                       .world = &world,
-                                       .store = store.get(),
-                                       .machine = &machine,
-                                       .counters = &counters},
-                                      node::LogState::Begin(1));
+                                     .world = &world,
+                                     .store = store.get(),
+                                     .machine = &machine,
+                                     .counters = &counters},
+                                    node::LogState::Begin(1));
   replicator.Start();
   EXPECT_TRUE(Fails(replicator.CatchUp().status(), Code::kDataLoss, "entry 2"));
   replicator.Stop();

@@ -72,9 +72,9 @@ class SharedLogQueueTest : public testing::Test {
   const std::unique_ptr<Loop> loop_ = NewThreadedLoop("queues");
   const node::NodeOptions options_ = {};
   const node::NodeDeps world_ = {.loop = loop_.get(),
-                                   .logger = Logger::Null(),
-                                   .on_fatal = nullptr,
-                                   .replication = link_.get()};
+                                 .logger = Logger::Null(),
+                                 .on_fatal = nullptr,
+                                 .replication = link_.get()};
   node::NodeCounters counters_;
   node::SharedContext context_{
       {.options = &options_, .world = &world_, .counters = &counters_},

@@ -124,8 +124,8 @@ TEST_F(SharedLogTest, InvalidEntriesInTheLogAreNotApplied) {
   // Field 5000 is a request that no version has.
   EXPECT_TRUE(Fails(with(node::EncodeEnvelope(header, "\xc0\xb8\x02\x01")),
                     Code::kUnimplemented, "entry 3"));
-  EXPECT_TRUE(Fails(with(node::EncodeEnvelope(header, "\xff")),
-                    Code::kDataLoss, "entry 3"));
+  EXPECT_TRUE(Fails(with(node::EncodeEnvelope(header, "\xff")), Code::kDataLoss,
+                    "entry 3"));
   std::string later = node::EncodeEnvelope(header, "");
   later[4] = 2;
   StoreLittle32(later.data(), crc32c::Value(later.substr(4)));

@@ -14,8 +14,8 @@
 #include "node/erasure.h"
 #include "node/testing/requests.h"
 #include "node/testing/sim_node.h"
-#include "tests/server/erase/search.h"
 #include "tests/correctness/plants/planted.h"
+#include "tests/server/erase/search.h"
 
 namespace strata::erase_testing {
 namespace {

@@ -12,8 +12,8 @@
 #include "base/random.h"
 #include "base/testing/fake_env.h"
 #include "strata/db.h"
-#include "tests/server/erase/search.h"
 #include "tests/correctness/plants/planted.h"
+#include "tests/server/erase/search.h"
 
 namespace strata::erase_testing {
 namespace {

@@ -23,10 +23,10 @@ struct TestSource::Machine {
   node::Cluster cluster;
   node::Alarms alarms;
   node::Lessor lessor{loop.get(), nullptr, nullptr,
-                        limits::kMinLeaseTtlSeconds};
+                      limits::kMinLeaseTtlSeconds};
   node::SimpleTokens tokens{Level::V3_5(), Duration(), loop.get(), nullptr};
   node::AuthStore auth{Level::V3_5(), node::kMinBcryptCost, &tokens,
-                         Logger::Null()};
+                       Logger::Null()};
   node::NodeCounters counters;
   std::optional<node::Applier> applier;
   std::promise<void> compacted;
@@ -67,7 +67,7 @@ TestSource::TestSource(const Archive* archive, Timeline timeline)
                .value();
   CHECK_OK(m.auth.Restore(*store_));
   m.applier.emplace(node::AppliedTo{store_.get(), &m.cluster, &m.alarms,
-                                      &m.lessor, &m.auth, &m.counters},
+                                    &m.lessor, &m.auth, &m.counters},
                     [&m](Revision) { m.compacted.set_value(); });
   CHECK_OK(archive_->PutTimeline(timeline_));
   const snapshot::MemberRecord member{.id = MemberId(7),

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "engine/store/store.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/format/base.h"
-#include "engine/store/store.h"
 #include "node/proto/raft_internal.pb.h"
 
 namespace strata::archive {

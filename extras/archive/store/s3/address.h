@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "extras/archive/store/s3/variables.h"
 #include "base/status.h"
+#include "extras/archive/store/s3/variables.h"
 #include "strata/archive_options.h"
 
 namespace strata::archive::s3 {

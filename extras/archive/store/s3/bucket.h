@@ -8,14 +8,14 @@
 #include <string>
 #include <string_view>
 
-#include "extras/archive/store/s3/address.h"
-#include "extras/archive/store/s3/credential_source.h"
-#include "extras/archive/store/s3/responses.h"
-#include "extras/archive/store/s3/signature.h"
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "base/random.h"
 #include "base/status.h"
+#include "extras/archive/store/s3/address.h"
+#include "extras/archive/store/s3/credential_source.h"
+#include "extras/archive/store/s3/responses.h"
+#include "extras/archive/store/s3/signature.h"
 #include "rpc/http/client.h"
 #include "rpc/net/tls.h"
 

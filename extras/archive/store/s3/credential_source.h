@@ -4,12 +4,12 @@
 #include <memory>
 #include <string>
 
-#include "extras/archive/store/s3/credentials.h"
-#include "extras/archive/store/s3/role.h"
-#include "extras/archive/store/s3/variables.h"
 #include "base/env.h"
 #include "base/logger.h"
 #include "base/status.h"
+#include "extras/archive/store/s3/credentials.h"
+#include "extras/archive/store/s3/role.h"
+#include "extras/archive/store/s3/variables.h"
 
 namespace strata::archive::s3 {
 

@@ -3,8 +3,8 @@
 #include <string>
 #include <string_view>
 
-#include "extras/archive/store/s3/variables.h"
 #include "base/status.h"
+#include "extras/archive/store/s3/variables.h"
 
 namespace strata::archive::s3 {
 

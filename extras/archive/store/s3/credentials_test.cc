@@ -3,9 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "extras/archive/store/s3/credential_source.h"
 #include "base/check.h"
 #include "base/testing/fake_env.h"
+#include "extras/archive/store/s3/credential_source.h"
 
 namespace strata::archive::s3 {
 namespace {

@@ -5,9 +5,9 @@
 #include <initializer_list>
 #include <utility>
 
-#include "extras/archive/store/s3/xml.h"
 #include "base/bytes.h"
 #include "base/strings.h"
+#include "extras/archive/store/s3/xml.h"
 #include "rpc/http/text.h"
 
 namespace strata::archive::s3 {

@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
+#include "base/status.h"
 #include "extras/archive/store/s3/address.h"
 #include "extras/archive/store/s3/credentials.h"
-#include "base/status.h"
 #include "rpc/http/handler.h"
 
 // Interprets what an S3 server returns.

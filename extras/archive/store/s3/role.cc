@@ -5,13 +5,13 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "extras/archive/store/s3/responses.h"
-#include "extras/archive/store/s3/signature.h"
-#include "extras/archive/store/s3/xml.h"
 #include "base/posix/pipes.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "base/time_text.h"
+#include "extras/archive/store/s3/responses.h"
+#include "extras/archive/store/s3/signature.h"
+#include "extras/archive/store/s3/xml.h"
 #include "rpc/net/endpoint.h"
 
 namespace strata::archive::s3 {

@@ -5,11 +5,11 @@
 #include <optional>
 #include <string>
 
+#include "base/env.h"
+#include "base/status.h"
 #include "extras/archive/store/s3/address.h"
 #include "extras/archive/store/s3/credentials.h"
 #include "extras/archive/store/s3/variables.h"
-#include "base/env.h"
-#include "base/status.h"
 #include "rpc/http/client.h"
 
 namespace strata::archive::s3 {

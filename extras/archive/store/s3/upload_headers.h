@@ -2,8 +2,8 @@
 
 #include <string_view>
 
-#include "extras/archive/store/s3/signature.h"
 #include "base/status.h"
+#include "extras/archive/store/s3/signature.h"
 #include "strata/archive_options.h"
 
 namespace strata::archive::s3 {

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "extras/archive/store/object_store.h"
 #include "base/mutex.h"
+#include "extras/archive/store/object_store.h"
 #include "strata/types.h"
 
 namespace strata::archive {

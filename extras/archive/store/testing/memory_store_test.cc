@@ -4,8 +4,8 @@
 
 #include <memory>
 
-#include "extras/archive/store/testing/contract.h"
 #include "base/loop.h"
+#include "extras/archive/store/testing/contract.h"
 
 namespace strata::archive {
 namespace {

@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
+#include "base/check.h"
 #include "extras/archive/format/catalog.h"
 #include "extras/archive/format/survey.h"
 #include "extras/archive/writer/testing/sim_member.h"
-#include "base/check.h"
 #include "node/proto/raft_internal.pb.h"
 
 namespace strata::archive {

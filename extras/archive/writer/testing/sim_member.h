@@ -6,13 +6,13 @@
 #include <string>
 #include <vector>
 
+#include "base/random.h"
+#include "base/testing/fake_env.h"
+#include "base/testing/sim_loop.h"
 #include "extras/archive/format/archive.h"
 #include "extras/archive/store/testing/memory_store.h"
 #include "extras/archive/writer/archiver.h"
 #include "extras/archive/writer/barrier_timer.h"
-#include "base/random.h"
-#include "base/testing/fake_env.h"
-#include "base/testing/sim_loop.h"
 
 namespace strata::archive {
 
