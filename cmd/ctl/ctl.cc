@@ -191,12 +191,12 @@ class Program {
           InvalidArgumentError("unknown etcdctl release: " + settings_.release),
           line::Exit::kBadFeature};
     }
-    output_ =
-        Output::New(OutputOptions{.format = format.value_or(Format::kSimple),
-                                  .hex = settings_.hex,
-                                  .release = *release,
-                                  .out = world_.out,
-                                  .err = world_.err});
+    output_ = Output::New(
+        OutputOptions{.format = format.value_or(OutputFormat::kSimple),
+                      .hex = settings_.hex,
+                      .release = *release,
+                      .out = world_.out,
+                      .err = world_.err});
     context_.command = &command;
     static_cast<World&>(context_) = world_;
     context_.output = output_.get();

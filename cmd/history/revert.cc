@@ -192,7 +192,7 @@ class RevertRun {
   }
 
  private:
-  bool is_text() const { return screen_.format == Format::kText; }
+  bool is_text() const { return screen_.format == OutputFormat::kText; }
 
   line::Outcome Review(const RevertResult& plan) const {
     if (plan.reverted.empty() && plan.skipped.empty()) {
@@ -344,7 +344,8 @@ void AddRevertFlags(RevertArguments* arguments, line::Flags* flags) {
   AddValueFlags(&arguments->values, flags);
 }
 
-std::string RevertProblem(const RevertArguments& arguments, Format format) {
+std::string RevertProblem(const RevertArguments& arguments,
+                          OutputFormat format) {
   if (arguments.revision.has_value() == arguments.selects_span() ||
       (arguments.revision && arguments.until.given()))
     return "revert needs either a revision, or --made-by, --made-by-user or "
@@ -361,9 +362,10 @@ std::string RevertProblem(const RevertArguments& arguments, Format format) {
   }
   if (arguments.manifest && arguments.raw)
     return "--manifest writes nothing, so it does not take --raw";
-  if (arguments.manifest && format != Format::kText)
+  if (arguments.manifest && format != OutputFormat::kText)
     return kManifestFormatProblem;
-  if (format != Format::kText && !arguments.yes && !arguments.options.dry_run)
+  if (format != OutputFormat::kText && !arguments.yes &&
+      !arguments.options.dry_run)
     return "with JSON output, revert needs --yes or --dry-run";
   return "";
 }

@@ -45,7 +45,8 @@ inline constexpr char kRevertNotes[] =
 // `arguments` outlives the flags.
 void AddRevertFlags(RevertArguments* arguments, line::Flags* flags);
 // Returns the usage error, or an empty string.
-std::string RevertProblem(const RevertArguments& arguments, Format format);
+std::string RevertProblem(const RevertArguments& arguments,
+                          OutputFormat format);
 // Asks on `in`. REQUIRES: there is no RevertProblem
 line::Outcome RunRevert(Db* db, const RevertArguments& arguments,
                         const Screen& screen, std::istream* in);

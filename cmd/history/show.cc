@@ -48,7 +48,7 @@ void AddKubernetesFlags(CommonArguments* arguments, line::Flags* flags) {
 // Kubernetes' keys. JSON has it only with their flags.
 bool WantsManagers(const LogArguments& arguments, const Screen& screen) {
   if (arguments.objects.given() || arguments.manager) return true;
-  return screen.format == Format::kText &&
+  return screen.format == OutputFormat::kText &&
          (arguments.patch ||
           (arguments.key.value_or("") + "/")
               .starts_with(readable::RootOf(arguments.objects.etcd_prefix)));
@@ -87,11 +87,12 @@ bool HasWriter(const WatchedChange& change, const LogArguments& arguments) {
 std::unique_ptr<Printer> NewPrinter(const Screen& screen,
                                     const CommonArguments& arguments,
                                     bool values) {
-  if (screen.format == Format::kText) {
+  if (screen.format == OutputFormat::kText) {
     return Printer::Text(screen.out, PaletteFor(screen, arguments.color),
                          values, arguments.values);
   }
-  return Printer::Json(screen.out, screen.format == Format::kPlainJson, values);
+  return Printer::Json(screen.out, screen.format == OutputFormat::kPlainJson,
+                       values);
 }
 
 // Whether each selected change that is not compacted has a time after `time`.
@@ -399,7 +400,7 @@ void AddDiffFlags(DiffArguments* arguments, line::Flags* flags) {
 
 Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   ASSIGN_OR_RETURN(ValueSearch search, ValueSearch::Of(arguments, screen));
-  const bool complete = screen.format != Format::kText || search.active();
+  const bool complete = screen.format != OutputFormat::kText || search.active();
   ASSIGN_OR_RETURN(KeyFilter filter, KeyFilter::Of(arguments, complete));
   const KeyBounds& keys = filter.keys();
   const bool managers = WantsManagers(arguments, screen);
@@ -465,8 +466,9 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
 }
 
 Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
-  ASSIGN_OR_RETURN(KeyFilter filter,
-                   KeyFilter::Of(arguments, screen.format != Format::kText));
+  ASSIGN_OR_RETURN(
+      KeyFilter filter,
+      KeyFilter::Of(arguments, screen.format != OutputFormat::kText));
   const KeyBounds& keys = filter.keys();
   const Point end = EndOfSpan(arguments.since, arguments.until);
   const auto side = [&](const Point& point) -> StatusOr<ReadView> {

@@ -20,13 +20,13 @@
 // cluster, and stratautl on a directory. docs/history.md describes them.
 namespace strata::history {
 
-enum class Format { kText, kJson, kPlainJson };
+enum class OutputFormat { kText, kJson, kPlainJson };
 
 // Where a command prints. The pointers are borrowed.
 struct Screen {
   std::ostream* out = nullptr;
   std::ostream* err = nullptr;
-  Format format = Format::kText;
+  OutputFormat format = OutputFormat::kText;
   bool is_terminal = false;
   const std::map<std::string, std::string>* variables = nullptr;
   // Null if a signal ends the process by itself.

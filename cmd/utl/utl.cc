@@ -106,15 +106,15 @@ void AddCommands(Command* root) {
   line::AddHelp(root, kEtcdutlGroup);
 }
 
-Format ParseFormat(const std::string& name) {
+OutputFormat ParseFormat(const std::string& name) {
   // Released versions also accept the first three by number.
-  const std::map<std::string, Format> formats = {
-      {"simple", Format::kSimple}, {"0", Format::kSimple},
-      {"json", Format::kJson},     {"1", Format::kJson},
-      {"table", Format::kTable},   {"2", Format::kTable},
-      {"fields", Format::kFields}};
+  const std::map<std::string, OutputFormat> formats = {
+      {"simple", OutputFormat::kSimple}, {"0", OutputFormat::kSimple},
+      {"json", OutputFormat::kJson},     {"1", OutputFormat::kJson},
+      {"table", OutputFormat::kTable},   {"2", OutputFormat::kTable},
+      {"fields", OutputFormat::kFields}};
   const auto found = formats.find(name);
-  return found == formats.end() ? Format::kUnsupported : found->second;
+  return found == formats.end() ? OutputFormat::kUnsupported : found->second;
 }
 
 // Runs `command` again while another process holds a file lock that it needs,
@@ -176,7 +176,8 @@ line::Outcome Dispatch(const std::vector<std::string>& words, Context context) {
   context.arguments = std::move(parsed.arguments);
   context.format = ParseFormat(format);
   if (command.group() != kEtcdutlGroup) {
-    if (context.format == Format::kUnsupported) return UnsupportedFormat();
+    if (context.format == OutputFormat::kUnsupported)
+      return UnsupportedFormat();
     // Scripts that write concurrently take turns.
     const bool writes = command.name() == "put" || command.name() == "del";
     if (!writes && !root.flags.Given("timeout")) {

@@ -107,7 +107,7 @@ void AddPurge(Command* root) {
                  "  purge -n shop configmap app\n"
                  "  purge --prefix users/17/ --prefix users/42/ --yes";
   purge->run = [flags](Context& context) {
-    flags->json = context.output->options().format == Format::kJson;
+    flags->json = context.output->options().format == OutputFormat::kJson;
     return RunInSession(context, history::RunPurge, *flags);
   };
 }

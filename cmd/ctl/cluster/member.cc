@@ -76,7 +76,7 @@ line::Outcome Add(Context& context, const AddOptions& options) {
                    Call<etcdserverpb::MemberAddResponse>(
                        context, "/etcdserverpb.Cluster/MemberAdd", request));
   RETURN_IF_ERROR(context.output->MemberAdd(answer));
-  if (context.output->options().format == Format::kSimple) {
+  if (context.output->options().format == OutputFormat::kSimple) {
     PrintVariables(arguments[0], options.peer_urls, answer, context.out);
   }
   return {};

@@ -258,9 +258,10 @@ Status TransferLeadership(Context& context, const Survey& survey,
 }
 
 StatusOr<bool> WantsJson(const Context& context) {
-  const Format format = context.output->options().format;
-  if (format == Format::kJson || format == Format::kPlain) return true;
-  if (format == Format::kSimple) return false;
+  const OutputFormat format = context.output->options().format;
+  if (format == OutputFormat::kJson || format == OutputFormat::kPlain)
+    return true;
+  if (format == OutputFormat::kSimple) return false;
   return InvalidArgumentError(context.command->path() +
                               " prints only -w simple, json or plain");
 }

@@ -39,12 +39,12 @@ StatusOr<std::string> CallTenants(Context& context, std::string_view method,
 }
 
 StatusOr<bool> IsJsonFormat(const Context& context) {
-  const Format format = context.output->options().format;
-  if (format == Format::kFields || format == Format::kProtobuf) {
+  const OutputFormat format = context.output->options().format;
+  if (format == OutputFormat::kFields || format == OutputFormat::kProtobuf) {
     return InvalidArgumentError(
         "--write-out must be simple, table, json or plain");
   }
-  return format == Format::kJson || format == Format::kPlain;
+  return format == OutputFormat::kJson || format == OutputFormat::kPlain;
 }
 
 std::string TenantName(std::string_view name) {
@@ -54,7 +54,7 @@ std::string TenantName(std::string_view name) {
 void PrintColumns(const Context& context, const Row& headers,
                   const std::vector<Row>& rows) {
   if (rows.empty()) return;
-  if (context.output->options().format == Format::kTable) {
+  if (context.output->options().format == OutputFormat::kTable) {
     *context.out << DrawTable(headers, rows, TableStyle::kUnwrapped);
     return;
   }

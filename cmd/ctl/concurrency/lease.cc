@@ -127,7 +127,7 @@ line::Outcome KeepAlive(Context& context, bool once) {
     RETURN_IF_ERROR(context.output->KeepAlive(response));
     context.out->flush();
   }
-  if (context.output->options().format == Format::kSimple) {
+  if (context.output->options().format == OutputFormat::kSimple) {
     context.output->Say("lease " + LeaseText(lease) + " expired or revoked.");
   }
   return {};

@@ -181,13 +181,13 @@ line::Outcome Get(Context& context, const GetOptions& options,
   RangeRequest request;
   line::Outcome wrong = MakeGet(options, context.arguments, &request);
   if (wrong.exit_code() != 0) return wrong;
-  const Format format = context.output->options().format;
-  if (options.count_only && format == Format::kSimple) {
+  const OutputFormat format = context.output->options().format;
+  if (options.count_only && format == OutputFormat::kSimple) {
     return line::Outcome::BadArguments(
         "--count-only is only for `--write-out=fields`");
   }
   if (options.print_value_only) {
-    if (format != Format::kSimple) {
+    if (format != OutputFormat::kSimple) {
       return line::Outcome::BadArguments(
           "print-value-only is only for `--write-out=simple`");
     }
@@ -261,7 +261,7 @@ line::Outcome GetManifest(Context& context, const history::ObjectFlags& objects,
   if (!names.ok()) return line::Outcome::BadArguments(names.status().message());
   if (names->empty() || (names->size() > 1 && !objects.given()) ||
       flags.Given("prefix") || flags.Given("from-key") ||
-      context.output->options().format != Format::kSimple)
+      context.output->options().format != OutputFormat::kSimple)
     return line::Outcome::BadArguments(
         "a manifest needs one key, or KIND NAME or KIND/NAME after --namespace "
         "or --kubernetes, and is only for -w simple");

@@ -23,12 +23,12 @@ line::Outcome ShowFrom(Context& context, const PastSource& source,
                             .variables = &context.variables,
                             .in = context.in,
                             .reads_archive = PastSource::IsArchive(context)};
-  const Format format = context.output->options().format;
-  if (format == Format::kJson) {
-    screen.format = history::Format::kJson;
-  } else if (format == Format::kPlain) {
-    screen.format = history::Format::kPlainJson;
-  } else if (format != Format::kSimple) {
+  const OutputFormat format = context.output->options().format;
+  if (format == OutputFormat::kJson) {
+    screen.format = history::OutputFormat::kJson;
+  } else if (format == OutputFormat::kPlain) {
+    screen.format = history::OutputFormat::kPlainJson;
+  } else if (format != OutputFormat::kSimple) {
     return {InvalidArgumentError(context.command->name() +
                                  " prints only -w simple, json or plain"),
             line::Exit::kBadFeature};

@@ -10,15 +10,15 @@ namespace {
 
 struct NamedFormat {
   std::string_view name;
-  Format format;
+  OutputFormat format;
 };
 constexpr NamedFormat kFormats[] = {
-    {"simple", Format::kSimple},     {"json", Format::kJson},
-    {"fields", Format::kFields},     {"table", Format::kTable},
-    {"protobuf", Format::kProtobuf}, {"plain", Format::kPlain},
+    {"simple", OutputFormat::kSimple},     {"json", OutputFormat::kJson},
+    {"fields", OutputFormat::kFields},     {"table", OutputFormat::kTable},
+    {"protobuf", OutputFormat::kProtobuf}, {"plain", OutputFormat::kPlain},
 };
 
-std::string_view NameOf(Format format) {
+std::string_view NameOf(OutputFormat format) {
   for (const auto& one : kFormats) {
     if (one.format == format) return one.name;
   }
@@ -27,7 +27,7 @@ std::string_view NameOf(Format format) {
 
 }  // namespace
 
-std::optional<Format> ParseFormat(std::string_view name) {
+std::optional<OutputFormat> ParseFormat(std::string_view name) {
   for (const auto& one : kFormats) {
     if (one.name == name) return one.format;
   }
@@ -52,17 +52,17 @@ std::optional<Release> ParseRelease(std::string_view name) {
 
 std::unique_ptr<Output> Output::New(const OutputOptions& options) {
   switch (options.format) {
-    case Format::kSimple:
+    case OutputFormat::kSimple:
       return NewSimpleOutput(options);
-    case Format::kJson:
+    case OutputFormat::kJson:
       return NewJsonOutput(options);
-    case Format::kFields:
+    case OutputFormat::kFields:
       return NewFieldsOutput(options);
-    case Format::kTable:
+    case OutputFormat::kTable:
       return NewTableOutput(options);
-    case Format::kProtobuf:
+    case OutputFormat::kProtobuf:
       return NewProtobufOutput(options);
-    case Format::kPlain:
+    case OutputFormat::kPlain:
       return NewPlainOutput(options);
   }
   return nullptr;

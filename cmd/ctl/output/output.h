@@ -19,7 +19,7 @@
 namespace strata::ctl {
 
 // etcdctl's --write-out, and one more.
-enum class Format {
+enum class OutputFormat {
   kSimple,
   kJson,  // bytes are base64, 64-bit ids are numbers
   kFields,
@@ -31,7 +31,7 @@ enum class Format {
 };
 
 // Parses a name such as "json"; nullopt if it is unknown.
-std::optional<Format> ParseFormat(std::string_view name);
+std::optional<OutputFormat> ParseFormat(std::string_view name);
 
 // The etcdctl release whose output is reproduced, where releases differ.
 enum class Release { k3_4, k3_5, k3_6, k3_7 };
@@ -40,7 +40,7 @@ enum class Release { k3_4, k3_5, k3_6, k3_7 };
 std::optional<Release> ParseRelease(std::string_view name);
 
 struct OutputOptions {
-  Format format = Format::kSimple;
+  OutputFormat format = OutputFormat::kSimple;
   // --hex: keys and values as "\x66\x6f", and ids in hexadecimal where that
   // release has them so.
   bool hex = false;

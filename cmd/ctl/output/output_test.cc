@@ -269,12 +269,12 @@ TEST_F(OutputTest, Plain) { Transcript("plain.txt"); }
 TEST_F(OutputTest, ProtobufIsWhatTheServerSent) {
   const auto sent = Parse<etcdserverpb::RangeResponse>(
       std::string("HEADER count: 2 ") + kKeyValues);
-  EXPECT_EQ(Print("get", {.format = Format::kProtobuf}).out,
+  EXPECT_EQ(Print("get", {.format = OutputFormat::kProtobuf}).out,
             sent.SerializeAsString());
   // etcdctl's type for leases has the methods of the header.
-  EXPECT_EQ(Print("grant", {.format = Format::kProtobuf}).out,
+  EXPECT_EQ(Print("grant", {.format = OutputFormat::kProtobuf}).out,
             sent.header().SerializeAsString());
-  EXPECT_EQ(Print("status", {.format = Format::kProtobuf}).err,
+  EXPECT_EQ(Print("status", {.format = OutputFormat::kProtobuf}).err,
             "Error: protobuf not supported as output format\n");
 }
 
@@ -282,13 +282,13 @@ TEST_F(OutputTest, ProtobufIsWhatTheServerSent) {
 TEST_F(OutputTest, RefusesWhatTheFormatDoesNotHave) {
   size_t refused = 0;
   for (const auto& [name, print] : answers_) {
-    const std::string error = Print(name, {.format = Format::kTable}).err;
+    const std::string error = Print(name, {.format = OutputFormat::kTable}).err;
     if (!error.empty()) {
       EXPECT_EQ(error, "Error: table not supported as output format\n");
       ++refused;
     }
-    EXPECT_EQ(Print(name, {.format = Format::kPlain}).err, "");
-    EXPECT_EQ(Print(name, {.format = Format::kJson}).err, "");
+    EXPECT_EQ(Print(name, {.format = OutputFormat::kPlain}).err, "");
+    EXPECT_EQ(Print(name, {.format = OutputFormat::kJson}).err, "");
   }
   // Members, health, status twice, hashes, and one entry that is not a
   // response.
@@ -304,7 +304,7 @@ TEST_F(OutputTest, ValuesAlone) {
 }
 
 TEST(FormatTest, Names) {
-  EXPECT_EQ(ParseFormat("json"), Format::kJson);
+  EXPECT_EQ(ParseFormat("json"), OutputFormat::kJson);
   EXPECT_EQ(ParseFormat("yaml"), std::nullopt);
   EXPECT_EQ(ParseRelease("3.5"), Release::k3_5);
   EXPECT_EQ(ParseRelease("v3.4.23"), Release::k3_4);

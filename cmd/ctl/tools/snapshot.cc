@@ -26,12 +26,12 @@ line::Outcome ShowStatus(Context& context) {
   }
   std::vector<std::string> words = {"snapshot", "status",
                                     "--etcdutl-release=3.5"};
-  const Format format = context.output->options().format;
-  if (format == Format::kJson || format == Format::kPlain) {
+  const OutputFormat format = context.output->options().format;
+  if (format == OutputFormat::kJson || format == OutputFormat::kPlain) {
     words.insert(words.end(), {"-w", "json"});
-  } else if (format == Format::kTable) {
+  } else if (format == OutputFormat::kTable) {
     words.insert(words.end(), {"-w", "table"});
-  } else if (format == Format::kFields) {
+  } else if (format == OutputFormat::kFields) {
     words.insert(words.end(), {"-w", "fields"});
   }
   words.insert(words.end(), {"--", context.arguments[0]});

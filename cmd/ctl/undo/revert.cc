@@ -11,16 +11,16 @@ namespace {
 
 line::Outcome RevertOnCluster(Context& context,
                               history::RevertArguments* arguments) {
-  const Format format = context.output->options().format;
-  if (format != Format::kSimple && format != Format::kJson) {
+  const OutputFormat format = context.output->options().format;
+  if (format != OutputFormat::kSimple && format != OutputFormat::kJson) {
     return {InvalidArgumentError("revert prints only -w simple or json"),
             line::Exit::kBadFeature};
   }
   const history::Screen screen = {.out = context.out,
                                   .err = context.err,
-                                  .format = format == Format::kJson
-                                                ? history::Format::kJson
-                                                : history::Format::kText,
+                                  .format = format == OutputFormat::kJson
+                                                ? history::OutputFormat::kJson
+                                                : history::OutputFormat::kText,
                                   .is_terminal = context.out_is_terminal,
                                   .variables = &context.variables};
   if (!context.arguments.empty()) arguments->revision = context.arguments[0];

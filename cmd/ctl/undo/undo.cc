@@ -175,9 +175,10 @@ Status SelectObjects(const std::vector<std::string>& words,
 line::Outcome RunUndo(Context& context, UndoFlags* undo) {
   undo::SessionOptions& session = undo->session;
   const Flags& flags = context.command->flags;
-  const Format format = context.output->options().format;
-  session.json = format == Format::kJson || format == Format::kPlain;
-  if (!session.json && format != Format::kSimple) {
+  const OutputFormat format = context.output->options().format;
+  session.json =
+      format == OutputFormat::kJson || format == OutputFormat::kPlain;
+  if (!session.json && format != OutputFormat::kSimple) {
     return {InvalidArgumentError("undo prints only -w simple, json or plain"),
             line::Exit::kBadFeature};
   }

@@ -23,7 +23,7 @@ std::pair<int64_t, int64_t> ShownTimes(const Context& context,
   const int64_t first = range.first.time;
   const int64_t last = std::max(first, range.last.time);
   const int64_t to = last - last % kWholeSecond;
-  if (context.format == Format::kJson || to < first) return {first, last};
+  if (context.format == OutputFormat::kJson || to < first) return {first, last};
   return {to - (to - first) / kWholeSecond * kWholeSecond, to};
 }
 
@@ -46,7 +46,7 @@ std::vector<Json> RangeRow(const Context& context,
                               verified->timeline == timeline.id &&
                               verified->position.index >= range->first.index;
     const auto [from, to] = ShownTimes(context, *range);
-    const bool for_people = context.format != Format::kJson;
+    const bool for_people = context.format != OutputFormat::kJson;
     row.insert(
         row.end(),
         {range->first.revision.value(), range->last.revision.value(),

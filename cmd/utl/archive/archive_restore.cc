@@ -125,7 +125,7 @@ class ArchiveRestore {
     if (!options_.snapshot.empty()) return Status::Ok();
     context_.out->flush();
     if (!flags_.Given("initial-cluster")) *context_.err << kClusterOfOneNote;
-    if (!options_.dry_run && context_.format == Format::kSimple)
+    if (!options_.dry_run && context_.format == OutputFormat::kSimple)
       *context_.err << kRehearsalNote;
     return Status::Ok();
   }

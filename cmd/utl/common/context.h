@@ -12,7 +12,7 @@
 namespace strata::utl {
 
 // etcdutl's --write-out.
-enum class Format {
+enum class OutputFormat {
   kSimple,       // for people
   kJson,         // lists are one object per line
   kTable,        // in boxes, as etcdctl draws them
@@ -25,7 +25,7 @@ struct Context {
   Env* env = nullptr;
   std::ostream* out = nullptr;
   std::ostream* err = nullptr;
-  Format format = Format::kSimple;
+  OutputFormat format = OutputFormat::kSimple;
   bool err_is_terminal = false;             // progress is shown there
   std::vector<std::string> arguments = {};  // without commands and flags
   std::map<std::string, std::string> variables = {};  // of the environment

@@ -44,7 +44,7 @@ std::string CellText(const Json& cell) {
 
 Rows::Rows(const Context& context, std::vector<Column> columns)
     : context_(context), columns_(std::move(columns)) {
-  if (context_.format != Format::kSimple) return;
+  if (context_.format != OutputFormat::kSimple) return;
   std::vector<std::string> names;
   names.reserve(columns_.size());
   for (const Column& column : columns_) {
@@ -54,14 +54,15 @@ Rows::Rows(const Context& context, std::vector<Column> columns)
 }
 
 void Rows::Add(std::vector<Json> cells) {
-  if (context_.format == Format::kJson || context_.format == Format::kFields) {
+  if (context_.format == OutputFormat::kJson ||
+      context_.format == OutputFormat::kFields) {
     Json row = Json::object();
     for (size_t i = 0; i < cells.size(); ++i) {
       if (!cells[i].is_null()) row[columns_[i].name] = std::move(cells[i]);
     }
     PrintFields(context_, row);
-    if (context_.format == Format::kFields) *context_.out << "\n";
-  } else if (context_.format == Format::kTable) {
+    if (context_.format == OutputFormat::kFields) *context_.out << "\n";
+  } else if (context_.format == OutputFormat::kTable) {
     kept_.push_back(CellTexts(cells));
   } else {
     AddSimple(CellTexts(cells));
@@ -78,7 +79,7 @@ void Rows::AddSimple(const std::vector<std::string>& cells) {
 }
 
 void Rows::Finish() {
-  if (context_.format != Format::kTable) return;
+  if (context_.format != OutputFormat::kTable) return;
   std::vector<std::string> header;
   header.reserve(columns_.size());
   for (const Column& column : columns_) header.push_back(column.name);
@@ -108,7 +109,7 @@ Status UnsupportedFormat() {
 line::Outcome PrintSummary(const Context& context,
                            const std::vector<SummaryField>& fields,
                            ctl::TableStyle style) {
-  if (context.format == Format::kUnsupported) {
+  if (context.format == OutputFormat::kUnsupported) {
     return {UnsupportedFormat(), line::Exit::kBadFeature};
   }
   Json json = Json::object();
@@ -120,11 +121,11 @@ line::Outcome PrintSummary(const Context& context,
     header.push_back(field.header);
     row.push_back(field.text);
   }
-  if (context.format == Format::kJson) {
+  if (context.format == OutputFormat::kJson) {
     *context.out << Dump(json) << "\n";
-  } else if (context.format == Format::kFields) {
+  } else if (context.format == OutputFormat::kFields) {
     *context.out << lines;
-  } else if (context.format == Format::kTable) {
+  } else if (context.format == OutputFormat::kTable) {
     *context.out << DrawTable(header, {row}, style);
   } else {
     *context.out << text::Joined(row, ", ") << "\n";
@@ -133,11 +134,11 @@ line::Outcome PrintSummary(const Context& context,
 }
 
 void PrintFields(const Context& context, const Json& object) {
-  if (context.format == Format::kJson) {
+  if (context.format == OutputFormat::kJson) {
     *context.out << Dump(object) << "\n";
     return;
   }
-  if (context.format == Format::kFields) {
+  if (context.format == OutputFormat::kFields) {
     for (const auto& [name, value] : object.items()) {
       *context.out << Dump(name) << " : " << Dump(value) << "\n";
     }
@@ -149,7 +150,7 @@ void PrintFields(const Context& context, const Json& object) {
     rows.push_back({WithSpaces(name), CellText(value)});
     width = std::max(width, name.size());
   }
-  if (context.format == Format::kTable) {
+  if (context.format == OutputFormat::kTable) {
     *context.out << DrawTable({"field", "value"}, rows,
                               ctl::TableStyle::kUnwrapped);
     return;
@@ -162,7 +163,7 @@ void PrintFields(const Context& context, const Json& object) {
 }
 
 Json Bytes(const Context& context, std::string_view bytes, size_t limit) {
-  if (context.format == Format::kJson) return EncodeBase64(bytes);
+  if (context.format == OutputFormat::kJson) return EncodeBase64(bytes);
   return Printable(bytes, limit);
 }
 

@@ -67,7 +67,7 @@ line::Outcome PrintSummary(const Context& context,
                            const std::vector<SummaryField>& fields,
                            ctl::TableStyle style);
 
-// The error for Format::kUnsupported.
+// The error for OutputFormat::kUnsupported.
 Status UnsupportedFormat();
 
 // Keys and values: base64 in JSON, as in etcdctl's; else printable, cut off

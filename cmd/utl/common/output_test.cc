@@ -36,7 +36,7 @@ TEST(OutputTest, RowsLeaveOutWhatIsNotThere) {
   std::ostringstream out;
   Context context;
   context.out = &out;
-  context.format = Format::kJson;
+  context.format = OutputFormat::kJson;
   Rows rows(context, {{"a"}, {"b"}});
   rows.Add({1, nullptr});
   rows.Add({nullptr, "x"});

@@ -80,7 +80,7 @@ Status ListUsers(const Context& context, const AuthArguments& options) {
               Joined(user)});
   }
   rows.Finish();
-  if (!tables.enabled && context.format == Format::kSimple) {
+  if (!tables.enabled && context.format == OutputFormat::kSimple) {
     *context.out
         << "authentication is not enabled: all clients have full access\n";
   }

@@ -70,7 +70,7 @@ void Check::Print(const Context& context) const {
                  {"records", records_},
                  {"revision", revision_},
                  {"faults", fault_count_}};
-  if (context.format == Format::kJson) {
+  if (context.format == OutputFormat::kJson) {
     result["found"] = faults_;
     *context.out << Dump(result) << "\n";
     return;

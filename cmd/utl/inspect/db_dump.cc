@@ -64,7 +64,7 @@ Json RecordJson(const std::string& bucket, const Record& record, bool secrets) {
 
 void DumpRecord(const Context& context, const std::string& bucket, bool secrets,
                 const Record& record, Rows* rows) {
-  if (context.format == Format::kJson) {
+  if (context.format == OutputFormat::kJson) {
     *context.out << Dump(RecordJson(bucket, record, secrets)) << "\n";
     return;
   }

@@ -101,7 +101,7 @@ Whole FindWhole(const Context& context, const engine::btree::Inspection& file,
 
 void PrintRanges(const Context& context, const engine::btree::Inspection& file,
                  const std::vector<ByteRange>& ranges, bool hex) {
-  const bool dump = hex && context.format == Format::kSimple;
+  const bool dump = hex && context.format == OutputFormat::kSimple;
   Rows rows(context,
             {{"offset", 10}, {"bytes", 6}, {"field", 18}, {"meaning", 0}});
   for (const ByteRange& range : ranges) {
@@ -130,7 +130,7 @@ Status ShowPage(const Context& context, const PageArguments& options) {
   const uint64_t bytes =
       std::min(whole.pages * file->page_size(), file->file_bytes() - offset);
   PageExplainer explainer({file->data() + offset, bytes}, offset, whole.bucket);
-  if (context.format == Format::kSimple) {
+  if (context.format == OutputFormat::kSimple) {
     *context.out << "page " << options.page << ": " << whole.role << "\n";
   }
   PrintRanges(context, *file, explainer.Explain(whole.first), options.hex);

@@ -221,7 +221,7 @@ Status ShowStats(const Context& context, const StatsArguments& options) {
   stats.Take(reader->tree(), map);
   if (options.only_buckets) {
     stats.PrintBuckets(context);
-  } else if (context.format == Format::kJson) {
+  } else if (context.format == OutputFormat::kJson) {
     *context.out << Dump(stats.ToJson(*reader)) << "\n";
   } else {
     stats.PrintFile(context, *reader);

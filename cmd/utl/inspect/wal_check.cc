@@ -43,7 +43,7 @@ Status CheckWal(const Context& context, const Target& target) {
                    AppliedBeside(context, DataDirOf(context.env, target)));
   ASSIGN_OR_RETURN(const LogReport report, CheckLog(context, path, applied));
   Json json = ToJson(path, report);
-  if (context.format == Format::kJson) {
+  if (context.format == OutputFormat::kJson) {
     json["found"] = Json::array();
     for (const Status& fault : report.faults) {
       json["found"].push_back(fault.message());

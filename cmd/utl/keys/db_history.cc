@@ -126,8 +126,8 @@ StatusOr<LiveTarget> SplitArguments(const Context& context, LiveTarget target,
 Status ShowOnDirectory(
     const Context& context, const LiveTarget& target,
     const std::function<Status(Db*, const history::Screen&)>& show) {
-  const bool is_json = context.format == Format::kJson;
-  if (!is_json && context.format != Format::kSimple) {
+  const bool is_json = context.format == OutputFormat::kJson;
+  if (!is_json && context.format != OutputFormat::kSimple) {
     return InvalidArgumentError("this command prints only -w simple or json");
   }
   ASSIGN_OR_RETURN(const auto db, OpenHistory(context, target));
@@ -137,8 +137,9 @@ Status ShowOnDirectory(
 history::Screen ScreenOf(const Context& context) {
   return {.out = context.out,
           .err = context.err,
-          .format = context.format == Format::kJson ? history::Format::kJson
-                                                    : history::Format::kText,
+          .format = context.format == OutputFormat::kJson
+                        ? history::OutputFormat::kJson
+                        : history::OutputFormat::kText,
           .is_terminal = context.out_is_terminal,
           .variables = &context.variables,
           .in = context.in};

@@ -46,7 +46,7 @@ void RunOnStore(Command* command, const std::shared_ptr<Values>& values,
     }
     ASSIGN_OR_RETURN(const auto store, OpenToWrite(context.env, *target));
     if constexpr (std::is_same_v<Values, history::PurgeFlags>) {
-      values->json = context.format == Format::kJson;
+      values->json = context.format == OutputFormat::kJson;
       RETURN_IF_ERROR(RefuseAbsentArchive(context.env, *target, *store));
     }
     line::Outcome outcome = run(
@@ -66,7 +66,7 @@ void RunOnStore(Command* command, const std::shared_ptr<Values>& values,
 Status ListRules(const Context& context, const LiveTarget& target) {
   ASSIGN_OR_RETURN(const auto store, OpenHistory(context, target));
   ASSIGN_OR_RETURN(const auto rules, store->ListKeepRules());
-  if (context.format == Format::kJson) {
+  if (context.format == OutputFormat::kJson) {
     *context.out << history::RulesJson(rules) << "\n";
     return Status::Ok();
   }

@@ -207,7 +207,7 @@ Status ListKeys(const Context& context, const KeysArguments& options) {
 
 void PrintValues(const Context& context, const KeysAt::Keys& keys) {
   for (const auto& [key, state] : keys) {
-    if (context.format == Format::kSimple) {
+    if (context.format == OutputFormat::kSimple) {
       *context.out << key << "\n" << state.value << "\n";
       continue;
     }

@@ -116,8 +116,8 @@ std::string CompleteDbUndo(const Context& context, const line::Flags& flags,
   if (!problem.empty()) return problem + (lacks_keys ? ", and then DIR" : "");
   if (arguments->keys.size() + arguments->prefixes.size() > 1)
     return "db undo takes one key or prefix";
-  if (context.format == Format::kSimple) return "";
-  if (context.format != Format::kJson)
+  if (context.format == OutputFormat::kSimple) return "";
+  if (context.format != OutputFormat::kJson)
     return "db undo prints only -w simple or json";
   return history::JsonUndoProblem(*arguments);
 }
@@ -132,7 +132,7 @@ line::Outcome UndoKeys(const Context& context, const UndoArguments& arguments) {
                          .keep_new = arguments.keep_new,
                          .max_bytes = arguments.max_bytes,
                          .atomic = arguments.atomic};
-  const bool is_json = context.format == Format::kJson;
+  const bool is_json = context.format == OutputFormat::kJson;
   line::Outcome confirmed;
   const auto confirm = [&](const UndoResult& plan) {
     confirmed = PrintUndoPlan(context, arguments, plan);
@@ -192,7 +192,8 @@ line::Outcome RunDbRevert(const Context& context, DbRevertArguments arguments) {
   std::string problem = history::RevertProblem(arguments, screen.format);
   if (!arguments.revision && !arguments.selects_span())
     problem += ", and then DIR";
-  if (context.format != Format::kSimple && context.format != Format::kJson)
+  if (context.format != OutputFormat::kSimple &&
+      context.format != OutputFormat::kJson)
     problem = "db revert prints only -w simple or json";
   if (!problem.empty()) return line::Outcome::BadArguments(problem);
   ASSIGN_OR_RETURN(const auto store, OpenToGoBack(context, arguments.target,

@@ -77,7 +77,7 @@ Status PutKey(const Context& context, const WriteArguments& arguments,
       const PutResult put,
       db->By(arguments.by)
           ->Put({.key = arguments.key, .value = arguments.value, .ttl = ttl}));
-  if (context.format == Format::kSimple) {
+  if (context.format == OutputFormat::kSimple) {
     *context.out << "OK\n";
   } else {
     PrintFields(context, {{"revision", put.revision.value()}});
@@ -93,7 +93,7 @@ Status DeleteKeys(const Context& context, const WriteArguments& arguments) {
   ASSIGN_OR_RETURN(
       const DeleteRangeResult result,
       db->By(arguments.by)->DeleteRange({.range = {arguments.key, end}}));
-  if (context.format == Format::kSimple) {
+  if (context.format == OutputFormat::kSimple) {
     *context.out << result.deleted << "\n";
   } else {
     PrintFields(context, {{"revision", result.revision.value()},

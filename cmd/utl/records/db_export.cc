@@ -62,7 +62,8 @@ Status PrintRecordLines(const Context& context, const Db& db,
 
 Status ExportRecords(const Context& context,
                      const DbExportArguments& arguments) {
-  if (context.format != Format::kSimple && context.format != Format::kJson) {
+  if (context.format != OutputFormat::kSimple &&
+      context.format != OutputFormat::kJson) {
     return InvalidArgumentError("db export prints only JSON Lines; remove -w");
   }
   ASSIGN_OR_RETURN(const auto db, OpenHistory(context, arguments.target));

@@ -283,7 +283,7 @@ Json FactsJson(const Facts& facts) {
 void Print(const Context& context, const Facts& facts,
            const std::vector<Advice>& advice) {
   Json json = FactsJson(facts);
-  if (context.format == Format::kJson) {
+  if (context.format == OutputFormat::kJson) {
     json["advice"] = Json::array();
     for (const Advice& one : advice) {
       json["advice"].push_back(

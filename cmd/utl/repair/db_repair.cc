@@ -49,7 +49,7 @@ void PrintReportList(const Context& context, const char* title,
 
 void PrintRepairReport(const Context& context, const std::string& directory,
                        const RepairReport& report) {
-  if (context.format == Format::kJson)
+  if (context.format == OutputFormat::kJson)
     return PrintFields(context, node::repair::WholeReport(directory, report));
   PrintFields(context, node::repair::ReportSummary(directory, report));
   PrintReportList(context, "Damage", report.faults);

@@ -21,7 +21,7 @@ void PrintRescue(const Context& context, const std::string& to,
                {"first", report.first},
                {"next", report.next},
                {"rescued", report.rescued}};
-  if (context.format == Format::kJson) {
+  if (context.format == OutputFormat::kJson) {
     json["may_end_early"] = report.may_end_early;
     json["lost"] = Json::array();
     for (const auto& [first, last] : report.lost) {

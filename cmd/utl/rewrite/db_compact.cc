@@ -38,7 +38,7 @@ Status Compact(const Context& context, const CompactOptions& options) {
   ASSIGN_OR_RETURN(const Revision revision,
                    OldestToKeep(*offline->store(), options.point));
   RETURN_IF_ERROR(offline->Compact(revision));
-  if (context.format == Format::kSimple) {
+  if (context.format == OutputFormat::kSimple) {
     *context.out << "compacted revision " << revision.value() << "\n";
   } else {
     PrintFields(context, {{"file", path}, {"compacted", revision.value()}});

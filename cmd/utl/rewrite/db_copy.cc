@@ -224,7 +224,7 @@ Status Defrag(const Context& context, const CopyArguments& options) {
   RETURN_IF_ERROR(RefuseBackupFile(context.env, data_dir));
   const std::string path = DatabaseIn(data_dir);
   ASSIGN_OR_RETURN(const Sizes sizes, CopyInPlace(context, path, std::nullopt));
-  if (context.format == Format::kSimple) {
+  if (context.format == OutputFormat::kSimple) {
     *context.out << "Finished defragmenting directory " << data_dir << ": "
                  << HumanBytes(sizes.before) << " to "
                  << HumanBytes(sizes.after) << "\n";
