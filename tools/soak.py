@@ -12,26 +12,27 @@ import subprocess
 import sys
 import time
 
-PROCESSES = "/usr/bin/python3 -B tests/correctness/whole/processes_test.py bazel-bin/tests/whole/processes bazel-bin/cmd/stratad"
+PROCESSES = ("/usr/bin/python3 -B tests/correctness/whole/processes_test.py "
+             "bazel-bin/tests/correctness/whole/processes bazel-bin/cmd/stratad")
 # Shell commands, each a few seconds long. {seed} determines all that a run does, except for the timing of processes.
 SUITES = {
     "btree": "RC_PARAMS=seed={seed} bazel-bin/engine/btree/btree_test --gtest_filter='*Property.*'",
     "index": "RC_PARAMS=seed={seed} bazel-bin/engine/index_file_test --gtest_filter='*Property.*'",
     "store model": "SEED={seed} bazel-bin/engine/store_model_test --gtest_filter='StoreModelTest.Agrees*'",
-    "API model": "SEED={seed} bazel-bin/tests/api/api_test --gtest_filter='*EveryResultMatchesTheModel*'",
-    "selections": "SEED={seed} bazel-bin/tests/api/api_test --gtest_filter='*SelectionModelTest*'",
-    "archive model": "SEED={seed} bazel-bin/tests/archive/model_test --gtest_filter='*ExactOrRefused'",
+    "API model": "SEED={seed} bazel-bin/tests/library/api/api_test --gtest_filter='*EveryResultMatchesTheModel*'",
+    "selections": "SEED={seed} bazel-bin/tests/library/api/api_test --gtest_filter='*SelectionModelTest*'",
+    "archive model": "SEED={seed} bazel-bin/tests/backup/archive/model_test --gtest_filter='*ExactOrRefused'",
     "raft": "bazel-bin/raft/random_test --first={seed} --seeds=400 --gtest_filter='*InvariantsHold*'",
-    "client": "SEED={seed} SEEDS=5 bazel-bin/tests/sim/client_test --gtest_filter='*OnceAndInOrder'",
+    "client": "SEED={seed} SEEDS=5 bazel-bin/tests/correctness/sim/client_test --gtest_filter='*OnceAndInOrder'",
     "group": "SEED={seed} SEEDS=100 bazel-bin/tests/group/simulation_test --gtest_filter='*InOneOrder'",
-    "file faults": "SEED={seed} SEEDS=2 bazel-bin/tests/faults/sweep_test",
-    "whole store": "bazel-bin/tests/whole/whole embedded --first={seed} --seeds=100",
-    "whole cluster": "bazel-bin/tests/whole/whole cluster --first={seed} --seeds=40",
+    "file faults": "SEED={seed} SEEDS=2 bazel-bin/tests/correctness/faults/sweep_test",
+    "whole store": "bazel-bin/tests/correctness/whole/whole embedded --first={seed} --seeds=100",
+    "whole cluster": "bazel-bin/tests/correctness/whole/whole cluster --first={seed} --seeds=40",
     **{f"processes, {site}": f"{PROCESSES} {site} --first={{seed}}" for site in ("archive", "standby", "postgres")},
-    "three members": "bazel-bin/tests/sim/sim --first={seed} --seeds=4",
-    "five members": "bazel-bin/tests/sim/sim --first={seed} --seeds=2 --members=5",
-    "rejoin": "bazel-bin/tests/sim/sim --first={seed} --seeds=4 --auto-rejoin=1",
-    "operator": "bazel-bin/tests/sim/sim --first={seed} --seeds=4 --operator=1",
+    "three members": "bazel-bin/tests/correctness/sim/sim --first={seed} --seeds=4",
+    "five members": "bazel-bin/tests/correctness/sim/sim --first={seed} --seeds=2 --members=5",
+    "rejoin": "bazel-bin/tests/correctness/sim/sim --first={seed} --seeds=4 --auto-rejoin=1",
+    "operator": "bazel-bin/tests/correctness/sim/sim --first={seed} --seeds=4 --operator=1",
 }
 TIMEOUT_S = 600
 LAST_LINES = 40

@@ -2,7 +2,7 @@
 
 Nothing outside base/ opens a file, reads a clock, sleeps, starts a thread or
 draws a number that a seed does not decide: so a whole node can run in one
-thread of a simulator. Mains (cmd/, bench/) and tests (tests/, X_test.cc) stand
+thread of a simulator. Mains (cmd/, bench/, the imports) and tests (tests/, X_test.cc) stand
 outside of that rule, but for what no program should do.
 """
 import re
@@ -10,7 +10,7 @@ import re
 import source
 import tree
 
-MAINS = ("base/", "cmd/", "bench/", "tests/", "docs/")
+MAINS = ("base/", "cmd/", "bench/", "tests/", "docs/", "extras/imports/")
 # A plug-in may not include base/, so this file is its clock and its threads.
 PLUGIN_SYSTEM = ("plugins/postgres/system.cc",)
 
@@ -59,7 +59,7 @@ BANS = [
         ("cmd/", "tests/", "bench/", "base/transcript"),
         "an option that the main fills in"),
     # The one reader in the library: S3Options promises the AWS_* variables.
-    Ban(r"\benviron\b", ("cmd/", "tests/", "bench/", "base/posix/environment.cc"),
+    Ban(r"\benviron\b", ("cmd/", "tests/", "bench/", "base/posix/environment.cc", "base/cli/"),
         "an option that the main fills in"),
     Ban(r"\bstd::(cout|cerr|clog)\b|" + call("printf|fprintf|puts|perror"), MAINS,
         "a Logger (base/logger.h)"),
@@ -71,7 +71,7 @@ BANS = [
     # A value of 1 MB can take 100 MB to decode, which a member must charge to its clients' budget first.
     Ban(r"\breadable::(Render|Patch|CompareObjects|DecodeObject|DecodeStored|DecodeCbor|DecodeEnvelope|"
         r"IsSecretValue|DiffLines|SplitLines|YamlText)\b",
-        MAINS + ("extras/readable/", "extras/console/decoder.cc"), "console::Decoder (extras/console/decoder.h)"),
+        MAINS + ("extras/readable/", "extras/kubernetes/", "extras/console/decoder.cc"), "console::Decoder (extras/console/decoder.h)"),
     Ban(r"\bParseJson\(", MAINS + ("rpc/gateway/codec.cc", "rpc/gateway/json_"),
         "Codec::Decode (rpc/gateway/codec.h), which charges for the memory"),
     Ban(call("assert"), (), "CHECK, which stays on in release (base/check.h)"),

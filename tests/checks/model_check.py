@@ -34,7 +34,7 @@ def problems(top: pathlib.Path, unmodeled: Mapping[str, str]) -> list[str]:
     made = set(re.findall(r"(?:\b(?:db_?|db\(\)|reader_)\s*->|\bBy\([\w.]*\)\s*->|\bDb::)\s*(?=(\w+)\()", code))
     calls = calls_of_db(top)
     return [
-        *(f"{HEADER}: no seeded model calls Db::{call}; add it to the workload in tests/correctness/whole/, or give a reason in "
+        *(f"{HEADER}: no seeded model calls Db::{call}; add it to tests/correctness/whole/, or give a reason in "
           "UNMODELED of tests/checks/model_check.py" for call in sorted(calls - made - unmodeled.keys())),
         *(f"remove {call} from UNMODELED, because {'a model calls it' if call in calls else 'Db has no such call'}"
           for call in sorted(unmodeled.keys() - (calls - made))),

@@ -1,4 +1,7 @@
-"""How undo and revert write Kubernetes' objects, or print them for kubectl. tests/releases/kubernetes has the real one."""
+"""How undo and revert write Kubernetes' objects, or print them for kubectl.
+
+tests/releases/kubernetes has the real one.
+"""
 import json
 import os
 import pathlib

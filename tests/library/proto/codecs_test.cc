@@ -28,7 +28,8 @@ namespace protobuf = google::protobuf;
 class ProtoCodecsTest : public testing::Test {
  protected:
   ProtoCodecsTest() {
-    std::ifstream compiled("tests/proto/strata.descriptors", std::ios::binary);
+    std::ifstream compiled("tests/library/proto/strata.descriptors",
+                           std::ios::binary);
     protobuf::FileDescriptorSet files;
     CHECK(files.ParseFromIstream(&compiled) && files.file_size() == 1);
     file_ = pool_.BuildFile(files.file(0));

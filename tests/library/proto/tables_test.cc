@@ -29,7 +29,8 @@ using FieldPath = std::vector<const FieldDescriptor*>;
 using Problems = std::set<std::string>;
 
 protobuf::FileDescriptorSet ProtoFiles() {
-  std::ifstream compiled("tests/proto/all.descriptors", std::ios::binary);
+  std::ifstream compiled("tests/library/proto/all.descriptors",
+                         std::ios::binary);
   protobuf::FileDescriptorSet files;
   CHECK(files.ParseFromIstream(&compiled));
   return files;

@@ -1,6 +1,7 @@
 """CMakeLists.txt as a subproject, without compiling it, and its install rules: cmake_test.py BAZEL_LABELS
 
-BAZEL_LABELS lists everything that Bazel builds the installed libraries from. tests/releases/release/cmake_test.py compiles.
+BAZEL_LABELS lists everything that Bazel builds the installed libraries from.
+tests/releases/release/cmake_test.py compiles.
 """
 import json
 import os

@@ -18,7 +18,8 @@ import tarfile
 import unittest
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
-sys.path[:0] = [str(HERE), *(str(HERE.parents[1] / folder) for folder in ("harness", "backup/archive", "replication/postgres"))]
+sys.path[:0] = [str(HERE),
+                *(str(HERE.parents[1] / folder) for folder in ("harness", "backup/archive", "replication/postgres"))]
 
 import format1_test
 import harness

@@ -22,7 +22,8 @@ import unittest
 from typing import Any
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
-sys.path[:0] = [str(HERE), *(str(HERE.parents[1] / folder) for folder in ("harness", "backup/archive", "replication/postgres"))]
+sys.path[:0] = [str(HERE),
+                *(str(HERE.parents[1] / folder) for folder in ("harness", "backup/archive", "replication/postgres"))]
 sys.path.append(str(HERE.parents[2] / "library/python"))
 
 import format1_test

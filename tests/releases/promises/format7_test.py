@@ -25,7 +25,8 @@ import unittest
 from typing import Any
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
-sys.path[:0] = [str(HERE.parents[1] / "harness"), str(HERE.parents[1] / "backup/archive"), str(HERE.parents[2] / "library/python")]
+sys.path[:0] = [str(HERE.parents[1] / "harness"), str(HERE.parents[1] / "backup/archive"),
+                str(HERE.parents[2] / "library/python")]
 
 import harness
 import server

@@ -13,7 +13,8 @@ import time
 import unittest
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
-sys.path[:0] = [str(HERE.parents[1] / "harness"), str(HERE.parents[1] / "backup/archive"), str(HERE.parents[1] / "replication/postgres")]
+sys.path[:0] = [str(HERE.parents[1] / "harness"), str(HERE.parents[1] / "backup/archive"),
+                str(HERE.parents[1] / "replication/postgres")]
 
 import cluster
 import harness

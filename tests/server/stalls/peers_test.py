@@ -67,7 +67,7 @@ class StalledOthers(stalls.Case):
 class PausesAndRestarts(stalls.Case):
     def test_a_deleted_key_ends_a_lock_and_a_leadership(self):
         with server.Server(stalls.STRATAD) as member:
-            for words in ["lock", "name"], ["lock", "name", "--", "sh", "-c", "echo held; cat"], ["elect", "name", "me"]:
+            for words in ["lock", "name"], ["lock", "name", "--", "sh", "-c", "echo; cat"], ["elect", "name", "me"]:
                 command = [stalls.STRATACTL, "--endpoints", member.endpoint, *words]
                 with self.subTest(words), subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                                            text=True) as holder:
