@@ -19,8 +19,6 @@ import tree
 _BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 _PATH = re.compile(r"`((?:[\w.-]+/)+[\w.-]*)`")
-# A data directory has a folder named member too. Its paths have no file extension.
-_DATA_PATH = re.compile(r"member/[\w/-]+")
 _COMMENT = re.compile(r"^\s*(?://|#(?!include)).*$", re.MULTILINE)
 _COMMENT_PATH = re.compile(r"(?<![\w/.])((?:[\w-]+/)+[\w.-]+\.(?:md|h|cc|py|txt|sh))\b")
 NEWCOMERS_TOOLS = ("sudo", "apt-get", "git", "cd")
@@ -75,7 +73,7 @@ def link_problems(top, folders, name, text):
         elif anchor and anchor not in anchors(file.read_text(encoding="utf-8")):
             yield f"{name}: link to {target}: no such heading"
     for path in _PATH.findall(prose):
-        if path.split("/")[0] not in folders or _DATA_PATH.fullmatch(path):
+        if path.split("/")[0] not in folders:
             continue
         if not (top / path).exists() and not (folder / path).exists():
             yield f"{name}: names `{path}`, which is not there"
