@@ -21,8 +21,6 @@ EVERYTHING = {"tls": {"source": "certManager"}, "auth": {"enabled": True, "passw
               "monitoring": {"serviceMonitor": True, "alerts": True}}
 ARCHIVE = {"archive": {"url": "s3://b/$(POD_NAME)", "keySecret": "k", "restore": {"url": "s3://old"},
                        "s3": {"credentialsSecret": "c", "caSecret": "a", "endpoint": "https://[::1]:9000"}}}
-RELEASED = HERE / "testdata/released-chart.tgz"  # `helm package` of d6c9c407
-RELEASED_VERSION = "0.1.0"  # in its labels and image tags
 SNAPSHOT = {"snapshot": {"volumeClaim": "old", "path": "a b/etcd.db"}}
 RECOVERY = {"recovery": {"member": "strata-1", "id": 20260301}, "repair": "always"}
 NO_TLS = {"tls": {"source": "none"}}
@@ -37,9 +35,8 @@ def helm(*arguments: str | pathlib.Path, values: dict) -> "subprocess.CompletedP
 @conda.needed
 class ChartTest(unittest.TestCase):
 
-    def render(self, values: dict, release: str = "strata", namespace: str = "default",
-               chart: pathlib.Path = CHART) -> dict[str, dict]:
-        done = helm("template", release, chart, "--namespace", namespace, values=values)
+    def render(self, values: dict, release: str = "strata", namespace: str = "default") -> dict[str, dict]:
+        done = helm("template", release, CHART, "--namespace", namespace, values=values)
         self.assertEqual(0, done.returncode, done.stderr)
         return {f"{one['kind']}/{one['metadata']['name']}": one for one in yaml.safe_load_all(done.stdout) if one}
 
@@ -211,17 +208,6 @@ class ChartTest(unittest.TestCase):
             for name, one in self.render({**EVERYTHING, **values}).items():
                 if one["kind"] != "StatefulSet":
                     self.assertNotIn("persistentvolumeclaim", json.dumps(one).lower(), name)
-
-    def test_released_values_give_the_released_objects(self) -> None:
-        flags = ["--initial-cluster-state=existing", "--force-new-cluster=false", "--auto-rejoin"]
-        values = {**EVERYTHING, "monitoring": {}, "extraArgs": flags, "archive": {**ARCHIVE["archive"], "restore": {}}}
-        objects = self.render(values)
-        del objects["ConfigMap/strata"]["data"]["used-source"]
-        del objects["StatefulSet/strata"]["spec"]["updateStrategy"]["rollingUpdate"]
-        self.assertEqual(600, objects["Job/strata-prune"]["spec"].pop("activeDeadlineSeconds"))
-        version = yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"]
-        released = json.dumps(self.render(values, chart=RELEASED))
-        self.assertEqual(json.loads(released.replace(RELEASED_VERSION, version)), objects)
 
     def test_a_role_and_a_kms_key(self) -> None:
         account = {"create": True, "annotations": {"eks.amazonaws.com/role-arn": "arn"}}

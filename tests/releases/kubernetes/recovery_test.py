@@ -1,8 +1,7 @@
-"""The bad days of docs/kubernetes.md, and an upgrade from the released chart, on a real API server.
+"""The bad days of docs/kubernetes.md, on a real API server.
 
 recovery_test.py packaging/image PROGRAM...
 """
-import json
 import os
 import pathlib
 import sys
@@ -36,7 +35,6 @@ class RecoveryTest(manual.ManualTest):
             self.check_copy()
             self.check_all_volumes_lost()
             self.check_failed_restore()
-            self.check_released_chart()
             self.assertEqual(set(), self.unread)
         except Exception as error:
             raise self.explain(error) from None
@@ -136,26 +134,6 @@ class RecoveryTest(manual.ManualTest):
         self.wait_for_log("b-strata-0", "cannot restore")
         self.succeed(f"helm upgrade --install b {values} --wait")
         self.assertEqual("hello", self.get("b-strata-0", "greeting"))
-
-    def check_released_chart(self) -> None:
-        tag = self.node.image.name.rpartition(":")[2]  # the node has only the current image
-        self.succeed(f"helm install c {HERE}/testdata/released-chart.tgz --wait --set image.tag={tag}"
-                     " --set replicas=1,archive.volumeClaim=archive,archive.restore.url=file:///a")
-
-        def state() -> list[dict]:
-            return [self.api.get(STATEFUL_SET.replace("/strata", "/c-strata"))["spec"]["template"],
-                    self.api.get(f"{CORE}/secrets/c-strata-member")["data"],
-                    self.api.get(f"{CORE}/persistentvolumeclaims/data-c-strata-0")]
-
-        before = state()
-        self.succeed(f"helm upgrade c {CHART} --reuse-values --wait")
-        self.assertEqual(before, state())
-        self.wait_until("only the member holds its volume", lambda: ["c-strata-0"] == [
-            pod["metadata"]["name"] for pod in self.api.get(f"{CORE}/pods")["items"]
-            if "data-c-strata-0" in json.dumps(pod["spec"])])
-        self.succeed("helm rollback c")
-        self.assertEqual(before, state())
-        self.assertEqual("hello", self.get("c-strata-0", "greeting"))
 
 
 if __name__ == "__main__":

@@ -43,12 +43,11 @@ restore`, as a JSON list. */}}
 {{- end }}
 
 {{/* That digest if the source is used up, because the cluster has run since it was set. The ConfigMap
-remembers this. Earlier charts lack that key, but leave a Job if they have restored. */}}
+remembers this. */}}
 {{- define "strata.usedSource" -}}
 {{- $source := include "strata.source" . -}}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "strata.name" .) -}}
-{{- $job := lookup "batch/v1" "Job" .Release.Namespace (print (include "strata.name" .) "-restore") -}}
-{{- $used := dig "data" "used-source" (ternary "" $source (empty $job)) $installed -}}
+{{- $used := dig "data" "used-source" "" $installed -}}
 {{- if and $installed (or (include "strata.readyReplicas" . | int) (eq $used $source)) -}}
   {{- $source -}}
 {{- end -}}

@@ -24,10 +24,3 @@ repair a cluster that is down. A rollback runs the hooks of the revision that it
 ---
 {{ include "strata.hook" (dict "root" . "name" "auth" "events" "post-install,post-upgrade" "args" $args "passwordSecret" .Values.auth.passwordSecret) }}
 {{- end }}
-{{- /* Earlier charts left a restore Job, whose pod pins the first volume. Helm deletes it to make way for
-this hook of the same name. */}}
-{{- $old := lookup "batch/v1" "Job" .Release.Namespace (print (include "strata.name" .) "-restore") }}
-{{- if eq (dig "metadata" "annotations" "helm.sh/hook" "" $old) "pre-install" }}
----
-{{ include "strata.hook" (dict "root" . "name" "restore" "events" "post-install,post-upgrade" "args" (list "version")) }}
-{{- end }}
