@@ -96,8 +96,6 @@ class Client : public Db {
   // Closing it does nothing. Destroy it before the client.
   virtual std::unique_ptr<Db> With(const CallOptions& options) = 0;
 
-  StatusOr<std::vector<LeaseId>> ListLeases() const override = 0;
-
   virtual StatusOr<std::vector<ClusterMember>> Members() const = 0;
   // Replaces the client's endpoints with those that the members advertise.
   virtual Status SyncEndpoints() = 0;

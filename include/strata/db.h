@@ -265,9 +265,7 @@ class Db {
   virtual Status RevokeLease(LeaseId id) = 0;
   virtual StatusOr<LeaseStatus> GetLease(LeaseId id) const = 0;
   // Returns all leases, in the order in which they expire.
-  virtual StatusOr<std::vector<LeaseId>> ListLeases() const;
-  // Like ListLeases, but returns an empty list on error.
-  virtual std::vector<LeaseId> Leases() const = 0;
+  virtual StatusOr<std::vector<LeaseId>> ListLeases() const = 0;
 
   // --- Maintenance ---
 
@@ -306,7 +304,7 @@ class Db {
   // Waits for the calls in progress, flushes all writes to the database file,
   // and releases the directory. It does not wait for a Shrink, a blocked write
   // or a WatchReader::Next, which return an error. Later calls return
-  // Unavailable; Leases() is then empty, and revision() is the last revision.
+  // Unavailable; revision() is then the last revision.
   // May be called again, also concurrently: every call returns the result of
   // the first.
   virtual Status Close() = 0;

@@ -20,7 +20,7 @@ namespace strata {
 // of the same name in `db`. An open-ended range stops at the end of the prefix.
 // So do rules and purges. Revisions are those of the whole store.
 //
-// Compact, Snapshot, Shrink, EraseCompacted, Refresh, Leases and GetStats
+// Compact, Snapshot, Shrink, EraseCompacted, Refresh, ListLeases and GetStats
 // (except for `keys`) concern the whole store. Close does nothing. The result
 // has no thread and no state, borrows `db`, and is as thread-safe as `db`.
 std::unique_ptr<Db> Prefixed(Db* db, std::string_view prefix);

@@ -250,7 +250,9 @@ class ArchiveDb final : public Db {
   StatusOr<int64_t> KeepLeaseAlive(LeaseId) override { return Refuse(); }
   Status RevokeLease(LeaseId) override { return Refuse(); }
   StatusOr<LeaseStatus> GetLease(LeaseId) const override { return Refuse(); }
-  std::vector<LeaseId> Leases() const override { return {}; }
+  StatusOr<std::vector<LeaseId>> ListLeases() const override {
+    return std::vector<LeaseId>();
+  }
   Status Compact(Revision) override { return Refuse(); }
   Status Snapshot(const std::string&) override { return Refuse(); }
   StatusOr<ShrinkProgress> Shrink(

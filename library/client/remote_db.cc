@@ -350,13 +350,6 @@ class RemoteDb : public Base {
     }
     return leases;
   }
-  std::vector<LeaseId> Leases() const override {
-    auto leases = ListLeases();
-    if (leases.ok()) return std::move(*leases);
-    core_->options.logger->Warn("cannot list the leases",
-                                {{"error", leases.status()}});
-    return {};
-  }
 
   using Base::Watch;
   StatusOr<std::unique_ptr<WatchReader>> Watch(

@@ -54,9 +54,6 @@ class KeylessForwardingDb : public Base {
   StatusOr<std::vector<LeaseId>> ListLeases() const override {
     return ForwardRead([](Db& db) { return db.ListLeases(); });
   }
-  std::vector<LeaseId> Leases() const override {
-    return OrEmpty([](Db& db) { return db.Leases(); });
-  }
 
   Status Compact(Revision revision) override {
     return ForwardWrite([&](Db& db) { return db.Compact(revision); });

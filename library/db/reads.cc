@@ -185,13 +185,6 @@ StatusOr<Revision> Db::CurrentRevision() const {
   return result.revision;
 }
 
-StatusOr<std::vector<LeaseId>> Db::ListLeases() const {
-  std::vector<LeaseId> leases = Leases();
-  // Leases() hides errors; a read reveals a closed or unreachable store.
-  if (leases.empty()) RETURN_IF_ERROR(CurrentRevision().status());
-  return leases;
-}
-
 StatusOr<DbStats> Db::GetStats() const {
   ASSIGN_OR_RETURN(const RangeResult all,
                    Range({.range = {kZeroKey, kZeroKey}, .count_only = true}));

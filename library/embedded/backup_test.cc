@@ -26,7 +26,7 @@ std::string Describe(Db* db) {
   for (const auto& change : db->Changes({.after = stats.oldest_revision})) {
     add(*change.kv);
   }
-  std::vector<LeaseId> leases = db->Leases();
+  std::vector<LeaseId> leases = db->ListLeases().value();
   std::sort(leases.begin(), leases.end());
   for (const LeaseId id : leases) text += std::to_string(id.value());
   return text;

@@ -111,7 +111,7 @@ TEST_P(CloseTest, EveryCallAfterItIsAnError) {
     EXPECT_EQ(call().ToString(), "Unavailable: the store is closed");
   }
   EXPECT_TRUE(db_->closed());
-  EXPECT_TRUE(db_->Leases().empty());
+  EXPECT_EQ(db_->ListLeases().status().code(), Code::kUnavailable);
   EXPECT_EQ(db_->revision(), Revision(2));
   EXPECT_TRUE(db_->Close().ok());
   EXPECT_TRUE(Db::Open(directory_, options_).ok());

@@ -307,7 +307,8 @@ TEST_F(StrataTest, Leases) {
   const auto chosen = db_->GrantLease(1);
   ASSERT_TRUE(chosen.ok());
   EXPECT_EQ(db_->GetLease(*chosen)->ttl_seconds, 2);  // the minimum TTL
-  EXPECT_EQ(db_->Leases(), (std::vector<LeaseId>{*chosen, LeaseId(7)}));
+  EXPECT_EQ(db_->ListLeases().value(),
+            (std::vector<LeaseId>{*chosen, LeaseId(7)}));
 
   EXPECT_TRUE(db_->RevokeLease(*lease).ok());
   EXPECT_FALSE(db_->Get("a")->has_value());
@@ -326,7 +327,7 @@ TEST_F(StrataTest, ALeaseEndsByItself) {
   const auto gone = (*watch)->Next(std::chrono::seconds(10));
   ASSERT_TRUE(gone.ok() && gone->has_value());
   EXPECT_TRUE((*gone)->changes.front().is_delete);
-  EXPECT_TRUE(db_->Leases().empty());
+  EXPECT_TRUE(db_->ListLeases().value().empty());
 }
 
 TEST_F(StrataTest, ASnapshotIsAFileOfItsOwn) {

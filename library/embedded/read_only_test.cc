@@ -224,7 +224,7 @@ TEST_F(ReadOnlyTest, ReadsTransactionsLeasesAndCompactionsFromTheLog) {
   const auto reader = Reader();
   EXPECT_EQ(reader->revision(), last);
   EXPECT_EQ(reader->Get("k", old).status().code(), Code::kOutOfRange);
-  EXPECT_EQ(reader->Leases(), std::vector<LeaseId>{lease});
+  EXPECT_EQ(reader->ListLeases().value(), std::vector<LeaseId>{lease});
   const LeaseStatus status = reader->GetLease(lease).value();
   EXPECT_EQ(status.keys, std::vector<std::string>{"k"});
   EXPECT_EQ(status.left, std::chrono::seconds(60));

@@ -108,10 +108,6 @@ class StoreDb : public Db {
         [&](HeldStore store) { return ReadGaps(*store, options); });
   }
 
-  std::vector<LeaseId> Leases() const override {
-    StatusOr<std::vector<LeaseId>> leases = ListLeases();
-    return leases.ok() ? *std::move(leases) : std::vector<LeaseId>();
-  }
   bool closed() const override { return calls_->closed(); }
 
  protected:

@@ -66,7 +66,9 @@ class TroubledDb : public Db, public AtOnce {
     if (away_) return Away();
     return db_->GetLease(id);
   }
-  std::vector<LeaseId> Leases() const override { return db_->Leases(); }
+  StatusOr<std::vector<LeaseId>> ListLeases() const override {
+    return db_->ListLeases();
+  }
   StatusOr<std::unique_ptr<WatchReader>> Watch(
       const WatchRequest& request) override {
     if (away_) return Away();

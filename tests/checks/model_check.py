@@ -16,7 +16,6 @@ HEADER = "include/strata/db.h"
 MODELS = ("tests/correctness/whole/", "tests/library/api/model_test.cc")
 UNMODELED = {
     "NewLocalView": "it may be stale by any amount, so no truth can call its result wrong",
-    "Leases": "it is ListLeases without the error",
     "closed": "it reads a flag that Close sets",
     "GetArchiveStatus": "it reports lags and sizes, which no truth knows; tests/backup/archive has its cases",
 }

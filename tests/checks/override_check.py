@@ -22,7 +22,7 @@ DEFAULTS = {
     # The protocol has no faster form of these.
     "ClientImpl": {"Write", "NewLocalView", "Refresh", "GetArchiveStatus", "WaitArchived"},
     # Only the commands of cmd/history/ read it.
-    "ArchiveDb": {"Diff", "EraseCompacted", "Get", "GetStats", "GetWithDeadline", "Keep", "ListKeepRules", "ListLeases",
+    "ArchiveDb": {"Diff", "EraseCompacted", "Get", "GetStats", "GetWithDeadline", "Keep", "ListKeepRules",
                   "NewLocalView", "Purge", "PurgedRevision", "Refresh", "RemoveKeepRule", "WaitArchived", "Write",
                   "closed"},
 }

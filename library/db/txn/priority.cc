@@ -110,9 +110,9 @@ void Priority::RaiseFlags(int64_t ttl_seconds) {
 
 // A flag that stays costs the commits a few reads, until it expires.
 void Priority::LowerFlags() try {
-  const std::vector<LeaseId> all = db_->Leases();
-  if (std::ranges::any_of(all, IsClaimOrTicket)) return;
-  for (const LeaseId id : all) {
+  const StatusOr<std::vector<LeaseId>> all = db_->ListLeases();
+  if (!all.ok() || std::ranges::any_of(*all, IsClaimOrTicket)) return;
+  for (const LeaseId id : *all) {
     if (id == kClaimsFlag || id == kPrefixClaimsFlag) RevokeTurnLease(db_, id);
   }
 } catch (const std::bad_alloc&) {

@@ -27,7 +27,8 @@ void RevokeTurnLease(Db* db, LeaseId id) try {
 
 bool Ticket::Take(LeaseId base, int64_t count, Time now) {
   // A caller that may not list the leases takes the first free ticket.
-  earlier_ = db_->Leases();
+  StatusOr<std::vector<LeaseId>> all = db_->ListLeases();
+  earlier_ = all.ok() ? *std::move(all) : std::vector<LeaseId>();
   std::erase_if(earlier_,
                 [&](LeaseId id) { return id <= base || id >= base + count; });
   std::ranges::sort(earlier_);

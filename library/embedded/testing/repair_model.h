@@ -66,7 +66,7 @@ struct Contents {
       }
     }
     RETURN_IF_ERROR(changes.status());
-    for (const LeaseId id : db->Leases()) all.leases.insert(id);
+    for (const LeaseId id : db->ListLeases().value()) all.leases.insert(id);
     return all;
   }
   bool operator==(const Contents&) const = default;

@@ -37,7 +37,6 @@ TEST_P(StatsTest, LeasesAreListedInTheOrderOfExpiry) {
   const LeaseId late = db_->GrantLease(2000, LeaseId(1)).value();
   const LeaseId early = db_->GrantLease(1000, LeaseId(2)).value();
   EXPECT_EQ(db_->ListLeases().value(), (std::vector{early, late}));
-  EXPECT_EQ(db_->Leases(), (std::vector{early, late}));
 }
 
 TEST_P(StatsTest, CallsReportAClosedStore) {
@@ -54,7 +53,6 @@ TEST_P(StatsTest, CallsReportAClosedStore) {
     EXPECT_TRUE(status.ToString().ends_with(" is closed")) << status;
   }
   EXPECT_EQ(db_->revision(), remote ? Revision() : last);
-  EXPECT_TRUE(db_->Leases().empty());
 }
 
 TEST(EmbeddedStatsTest, WritesMoveFromMemoryToTheFile) {

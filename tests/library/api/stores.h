@@ -78,7 +78,9 @@ class MinimalDb : public Db {
   StatusOr<LeaseStatus> GetLease(LeaseId id) const override {
     return db_->GetLease(id);
   }
-  std::vector<LeaseId> Leases() const override { return db_->Leases(); }
+  StatusOr<std::vector<LeaseId>> ListLeases() const override {
+    return db_->ListLeases();
+  }
   StatusOr<std::unique_ptr<WatchReader>> Watch(
       const WatchRequest& request) override {
     return db_->Watch(request);

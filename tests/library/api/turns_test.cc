@@ -98,7 +98,7 @@ TEST_P(TurnsTest, ManyKeysAreClaimedByTheirPrefix) {
   const auto txn = Starve(&ann, many, "ann/" + Key(0),
                           [&] { return Waits("ann/" + Key(39)); });
   EXPECT_FALSE(Waits("bob/" + Key(39)));
-  EXPECT_LT(db_->Leases().size(), 10u);
+  EXPECT_LT(db_->ListLeases().value().size(), 10u);
 }
 
 TEST_P(TurnsTest, TakesTurnsWithRelease110) {

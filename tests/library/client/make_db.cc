@@ -40,7 +40,7 @@ std::unique_ptr<Db> MakeView() {
 // All tests share it, and each finds it empty.
 std::unique_ptr<Db> MakeDb() {
   std::unique_ptr<Db> db = MakeView();
-  for (const LeaseId lease : db->Leases()) {
+  for (const LeaseId lease : db->ListLeases().value()) {
     db->RevokeLease(lease).IgnoreError();  // it may just have expired
   }
   const Keys all = KeysWithPrefix("");

@@ -284,7 +284,7 @@ TEST_F(StoreTest, Leases) {
   EXPECT_EQ(*db_->KeepLeaseAlive(*lease), 100);
   EXPECT_EQ(db_->GrantLease(100, *lease).status(),
             FailedPreconditionError("etcdserver: lease already exists"));
-  const std::vector<LeaseId> leases = db_->Leases();
+  const std::vector<LeaseId> leases = db_->ListLeases().value();
   EXPECT_EQ(std::count(leases.begin(), leases.end(), *lease), 1);
 
   EXPECT_EQ(db_->RevokeLease(*lease), Status::Ok());
