@@ -12,12 +12,11 @@
 
 namespace strata::line {
 
-// Spellings that a command accepts in addition to cobra's, because its released
-// versions did. In both, --help overrides errors in earlier words.
+// The Go library whose grammar a command follows. With kGoFlag, --help
+// overrides errors in earlier words.
 enum class Dialect {
   kCobra,
   kGoFlag,  // -name with one dash; blanks around values; -1s means 0
-  kCli11,   // --switch=yes; -5 as an argument; "" as 0; -1 as the maximum
 };
 
 // A node of a program's command tree, from which parsing, help and completion
@@ -68,7 +67,7 @@ class Command {
   Dialect dialect = Dialect::kCobra;
   bool has_version_flag = false;
   // An abbreviation means this command only if it fits no other. Set for a
-  // command that would make an abbreviation of a released one ambiguous.
+  // command that would make an abbreviation of etcdctl's ambiguous.
   bool yields_abbreviations = false;
   // Set for a command that only prints text, such as `help`.
   std::function<StatusOr<std::string>(const std::vector<std::string>&)> print;

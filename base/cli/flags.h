@@ -47,8 +47,6 @@ struct Flag {
   bool given = false;   // on the command line, by its variable or in a file
   // stratad got a non-empty value. Templates pass empty text for unset values.
   bool has_value = false;
-  // Before the command's name, the inherited flag of the same name is meant.
-  bool follows_command = false;
 
   bool is_switch() const { return kind == Kind::kSwitch; }
   bool is_number() const {

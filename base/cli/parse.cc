@@ -1,9 +1,7 @@
 #include "base/cli/parse.h"
 
 #include <algorithm>
-#include <cctype>
 #include <cstdint>
-#include <set>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -28,9 +26,15 @@ constexpr Synonym kCommandSynonyms[] = {
     {"ls", "list"},       {"log", "history"},    {"restore", "undo"},
     {"rollback", "undo"}, {"rollback", "revert"}};
 constexpr Synonym kFlagSynonyms[] = {
-    {"from", "since"}, {"after", "since"}, {"to", "until"}, {"before", "until"},
-    {"at", "until"},   {"at", "to"},       {"since", "to"}, {"from", "to"},
-    {"until", "to"},   {"to", "at"},       {"until", "at"}, {"time", "at"}};
+    {"from", "since"},       {"after", "since"},
+    {"to", "until"},         {"before", "until"},
+    {"at", "until"},         {"at", "to"},
+    {"since", "to"},         {"from", "to"},
+    {"until", "to"},         {"to", "at"},
+    {"until", "at"},         {"time", "at"},
+    {"to-revision", "to"},   {"to-time", "to"},
+    {"by", "made-by"},       {"author", "made-by-user"},
+    {"user", "made-by-user"}};
 
 Names SynonymsOf(std::string_view word, std::span<const Synonym> synonyms,
                  const Names& names) {
@@ -73,22 +77,10 @@ std::string Suggestions(const Names& meant, const std::string& dashes = "") {
 }
 
 // Translates a value from `dialect` to pflag's notation.
-std::string Respelled(Dialect dialect, const Flag& flag, std::string value) {
+std::string Respelled(Dialect dialect, const Flag& flag,
+                      const std::string& value) {
   if (dialect == Dialect::kCobra || flag.kind == Kind::kText) return value;
-  if (dialect == Dialect::kGoFlag) return flag.Normalized(value);
-  value = Trimmed(value);
-  const auto number = ParseSigned(value);
-  if (flag.is_switch()) {
-    const std::set<std::string> yes = {"", "+", "y", "yes", "on", "enable"};
-    const std::set<std::string> no = {"-", "n", "no", "off", "disable"};
-    value = Lower(value);
-    if (number.ok()) return *number > 0 ? "true" : "false";
-    return yes.contains(value) ? "true" : no.contains(value) ? "false" : value;
-  }
-  if (flag.is_unsigned && number.ok()) {
-    return std::to_string(static_cast<uint64_t>(*number));
-  }
-  return flag.is_number() && value.empty() ? "0" : value;
+  return flag.Normalized(value);
 }
 
 // Returns whether `value` is meant as a number, even an invalid one. A flag
@@ -142,7 +134,6 @@ class Parser {
       }
       line_.command = below;
       words_.erase(word);
-      before_command_ = at;
     }
     return Status::Ok();
   }
@@ -208,9 +199,7 @@ class Parser {
   }
 
   Status Take(const std::string& word) {
-    if (line_.before_dashes || word.size() < 2 || word[0] != '-' ||
-        (dialect() == Dialect::kCli11 &&
-         std::isdigit(static_cast<unsigned char>(word[1])) != 0)) {
+    if (line_.before_dashes || word.size() < 2 || word[0] != '-') {
       line_.arguments.push_back(word);
       return Status::Ok();
     }
@@ -285,9 +274,7 @@ class Parser {
   template <typename Key>
   Flag* Find(const Key& key) {
     for (Command* at = line_.command; at != nullptr; at = at->parent()) {
-      Flag* const flag = at->flags.Find(key);
-      if (flag == nullptr) continue;
-      if (!flag->follows_command || next_ > before_command_) return flag;
+      if (Flag* const flag = at->flags.Find(key)) return flag;
     }
     Flag* const flag = built_in_.Find(key);
     const bool absent = flag != nullptr && flag->name == "version" &&
@@ -326,7 +313,6 @@ class Parser {
 
   std::vector<std::string> words_;
   size_t next_ = 0;
-  size_t before_command_ = 0;  // the number of words before its last name
   ParsedLine line_;
   Flags built_in_;
 };

@@ -134,26 +134,16 @@ TEST_F(ParseTest, ValuesHaveUnitsAndRanges) {
                   .ends_with("time: missing unit in duration \"5\""));
 }
 
-TEST_F(ParseTest, OlderSpellingsNeedTheirDialect) {
-  const Words cli11[] = {{"get", "--prefix=Yes"},
-                         {"get", "--limit", ""},
-                         {"get", "--count=-1"},
-                         {"get", "-5"}};
+TEST_F(ParseTest, GoSpellingsNeedTheirDialect) {
   const Words go[] = {{"get", "-limit", "7"}, {"get", "--count= 8 "}};
-  for (const Words& words : cli11) EXPECT_NE(Error(words), "");
   for (const Words& words : go) EXPECT_NE(Error(words), "");
   EXPECT_FALSE(Parse(&root_, {"get", "--nope", "--help"}).help);
-
-  root_.Find("get")->dialect = Dialect::kCli11;
-  for (const Words& words : cli11) EXPECT_EQ(Error(words), "");
-  EXPECT_TRUE(prefix_);
-  EXPECT_EQ(count_, UINT64_MAX);
-  EXPECT_TRUE(Parse(&root_, {"get", "--nope", "--help"}).help);
 
   root_.Find("get")->dialect = Dialect::kGoFlag;
   for (const Words& words : go) EXPECT_EQ(Error(words), "");
   EXPECT_EQ(limit_, 7);
   EXPECT_EQ(count_, 8u);
+  EXPECT_TRUE(Parse(&root_, {"get", "--nope", "--help"}).help);
   Arguments({"get", "-wait=-1s"});
   EXPECT_EQ(wait_, Duration::zero());
   EXPECT_NE(Error({"get", "--prefix="}), "");

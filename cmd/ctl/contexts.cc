@@ -130,13 +130,8 @@ class ContextsReader {
     const bool is_path =
         option.key == "cacert" || option.key == "cert" || option.key == "key";
     if (!is_path || value->empty() || value->starts_with('/')) return *value;
-    if (!value->starts_with("~/")) {
-      // Earlier releases looked only in the working directory.
-      const std::string beside = JoinPath(DirName(file_->path), *value);
-      const bool only_here = access(beside.c_str(), F_OK) != 0 &&
-                             access(value->c_str(), F_OK) == 0;
-      return only_here ? *value : beside;
-    }
+    if (!value->starts_with("~/"))
+      return JoinPath(DirName(file_->path), *value);
     return home_.empty() ? *value : JoinPath(home_, value->substr(2));
   }
 

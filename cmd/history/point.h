@@ -17,7 +17,7 @@ struct Point {
   Revision revision{};
   std::optional<Timestamp> time = std::nullopt;
   std::string text = {};  // of `time`
-  std::string flag = {};  // "--from", for messages
+  std::string flag = {};  // "--since", for messages
 
   bool given() const { return time.has_value() || revision > Revision(); }
 };

@@ -9,10 +9,11 @@
 #include <vector>
 
 #include "base/cli/confirm.h"
+#include "base/cli/numbers.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "cmd/history/coverage.h"
-#include "cmd/history/spelling.h"
 #include "cmd/history/suggest.h"
 #include "cmd/history/undo_printer.h"
 #include "engine/history/keep_requests.h"
@@ -182,8 +183,15 @@ void PrintRemnants(const EraseResult& erased, std::string_view places,
 }
 
 void AddPurgeFlags(PurgeFlags* values, line::Flags* flags) {
-  AddPrefixSwitch(&values->prefix,
-                  "Take every argument as a prefix: --prefix users/17/", flags);
+  const auto parse = [](const std::string& value) -> StatusOr<bool> {
+    StatusOr<bool> on = line::ParseBool(value);
+    if (on.ok()) return on;
+    return on.status().WithHint(
+        Format("write --prefix {}, with a space", value));
+  };
+  flags->AddCustom("prefix", "false",
+                   "Take every argument as a prefix: --prefix users/17/",
+                   line::Store(&values->prefix, parse), line::Kind::kSwitch);
   values->objects.AddTo(flags);
   flags->Add("yes,y", &values->yes, "Do not ask for confirmation");
 }

@@ -8,7 +8,6 @@
 #include "base/cli/strings.h"
 #include "base/numbers.h"
 #include "cmd/history/coverage.h"
-#include "cmd/history/spelling.h"
 #include "cmd/history/suggest.h"
 #include "cmd/history/undo_printer.h"
 #include "extras/kubernetes/manifest_printer.h"
@@ -319,7 +318,6 @@ void AddRevertFlags(RevertArguments* arguments, line::Flags* flags) {
            "The revisions of this author, who gave the name with --by");
   add_text("made-by-user", &arguments->user,
            "The revisions of this logged-in user");
-  AddOlderSpelling("author", "made-by-user", flags);
   AddSpanFlag("since", &arguments->since,
               "Only revisions after this time or revision", flags);
   AddSpanFlag("until", &arguments->until,

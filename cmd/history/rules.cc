@@ -11,10 +11,10 @@
 #include "base/cli/confirm.h"
 #include "base/cli/point_in_time.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "cmd/history/preset.h"
-#include "cmd/history/spelling.h"
 #include "cmd/history/suggest.h"
 #include "engine/history/keep_requests.h"
 #include "extras/readable/object_key.h"
@@ -132,13 +132,15 @@ StatusOr<std::string> DiscardText(Db* db, const KeptPrefixes& rules,
 StatusOr<KeepRule> NamedRule(const std::vector<std::string>& words,
                              const KeepFlags& flags) {
   RETURN_IF_ERROR(engine::RefuseBudgetWithoutAge(flags.rule));
-  if (std::ssize(words) + int{flags.all} + int{flags.kubernetes} != 1) {
+  if (!words.empty()) {
+    return InvalidArgumentError(
+        Format("unexpected argument {}; name a prefix with --prefix",
+               Quoted(words[0])));
+  }
+  const std::vector<std::string>& prefixes = flags.prefixes;
+  if (std::ssize(prefixes) + int{flags.all} + int{flags.kubernetes} != 1) {
     return InvalidArgumentError(
         "name one prefix with --prefix, or pass --all or --kubernetes");
-  }
-  if (flags.prefix && words.empty()) {
-    return InvalidArgumentError(
-        "--prefix needs a prefix, as in --prefix conf/");
   }
   if (flags.kubernetes && flags.rule.max_bytes == kKeepBytesUnlimited) {
     return InvalidArgumentError(
@@ -146,7 +148,7 @@ StatusOr<KeepRule> NamedRule(const std::vector<std::string>& words,
         "--max-bytes a size, such as 500GB");
   }
   // It may come from an unset shell variable.
-  if (!words.empty() && words[0].empty()) {
+  if (!prefixes.empty() && prefixes[0].empty()) {
     return InvalidArgumentError("the prefix is empty; --all selects all keys");
   }
   if (!flags.kubernetes && flags.parsed->Given("etcd-prefix")) {
@@ -155,7 +157,7 @@ StatusOr<KeepRule> NamedRule(const std::vector<std::string>& words,
   if (!flags.kubernetes && flags.with_secrets)
     return InvalidArgumentError("--with-secrets needs --kubernetes");
   KeepRule rule = flags.rule;
-  if (!words.empty()) rule.prefix = words[0];
+  if (!prefixes.empty()) rule.prefix = prefixes[0];
   if (flags.kubernetes) rule.prefix = readable::RootOf(flags.etcd_prefix);
   return rule;
 }
@@ -331,8 +333,12 @@ std::vector<std::string> RuleRow(const KeptPrefix& kept) {
 
 void AddRuleNames(KeepFlags* values, line::Flags* flags) {
   values->parsed = flags;
-  AddPrefixSwitch(&values->prefix,
-                  "The rule for the keys that begin with the argument", flags);
+  const auto append = [values](const std::string& prefix) {
+    values->prefixes.push_back(prefix);
+    return Status::Ok();
+  };
+  flags->AddCustom("prefix", "", "The rule for the keys with this prefix",
+                   append, line::Kind::kText);
   flags->Add("all", &values->all, "The rule for all keys");
   flags->Add("kubernetes", &values->kubernetes,
              "The rules for Kubernetes' objects, which leave out leases, "

@@ -14,9 +14,8 @@ namespace strata::history {
 using KeptPrefixes = std::vector<KeptPrefix>;
 
 struct KeepFlags {
-  KeepRule rule;  // without its prefix
-  // Whether --prefix was given. The argument is a prefix even without the flag.
-  bool prefix = false;
+  KeepRule rule;                      // without its prefix
+  std::vector<std::string> prefixes;  // a valid command has at most one
   bool all = false;
   bool kubernetes = false;
   bool with_secrets = false;

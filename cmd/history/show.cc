@@ -10,7 +10,6 @@
 #include "cmd/history/key_filter.h"
 #include "cmd/history/log.h"
 #include "cmd/history/printer.h"
-#include "cmd/history/spelling.h"
 #include "cmd/history/suggest.h"
 #include "cmd/history/value_search.h"
 #include "engine/key_bounds.h"
@@ -22,10 +21,15 @@
 namespace strata::history {
 namespace {
 
-void AddPrefixFlag(CommonArguments* arguments, line::Flags* flags) {
-  AddPrefixSwitch(&arguments->prefix,
-                  "All keys that begin with the argument: --prefix conf/",
-                  flags);
+void AddPrefixFlag(CommonArguments* arguments, const std::string& help,
+                   line::Flags* flags) {
+  const auto set = [arguments](const std::string& prefix) {
+    if (arguments->prefix) return InvalidArgumentError("pass only one prefix");
+    arguments->prefix = true;
+    arguments->key = prefix;
+    return Status::Ok();
+  };
+  flags->AddCustom("prefix", "", help, set, line::Kind::kText);
 }
 
 Db* DbForHints(Db* db, const Screen& screen) {
@@ -349,7 +353,7 @@ Palette PaletteFor(const Screen& screen, const std::string& color) {
 }
 
 void AddLogFlags(LogArguments* arguments, line::Flags* flags) {
-  AddPrefixFlag(arguments, flags);
+  AddPrefixFlag(arguments, "The keys with this prefix", flags);
   flags->Add("patch,p", &arguments->patch, "Show how the values changed");
   AddSpanFlag("since", &arguments->since,
               "Only changes after this time or revision", flags);
@@ -370,8 +374,6 @@ void AddLogFlags(LogArguments* arguments, line::Flags* flags) {
   flags->AddCustom(
       "made-by-user", "", "Only the changes of this logged-in user",
       line::Store(&arguments->user, std::identity()), line::Kind::kText);
-  AddOlderSpelling("by", "made-by", flags);
-  AddOlderSpelling("author", "made-by-user", flags);
   flags->AddCustom(
       "manager", "",
       "Only the changes of Kubernetes' objects by this program, such as helm",
@@ -382,15 +384,13 @@ void AddLogFlags(LogArguments* arguments, line::Flags* flags) {
 }
 
 void AddDiffFlags(DiffArguments* arguments, line::Flags* flags) {
-  AddPrefixFlag(arguments, flags);
+  AddPrefixFlag(arguments, "The keys with this prefix", flags);
   AddSpanFlag("since", &arguments->since,
               "The time or revision of the old state", flags)
       ->required = true;
   AddSpanFlag("until", &arguments->until,
               "That of the new state; by default the present", flags,
               Tense::kAny);
-  AddOlderSpelling("from", "since", flags);
-  AddOlderSpelling("to", "until", flags);
   flags->Add("keys-only", &arguments->keys_only,
              "List the keys without their values");
   AddColorFlag(arguments, flags);
@@ -499,9 +499,8 @@ Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
 }
 
 void AddDeadlineFlags(CommonArguments* arguments, line::Flags* flags) {
-  AddPrefixSwitch(
-      &arguments->prefix,
-      "List the keys that begin with the argument, and have a deadline", flags);
+  AddPrefixFlag(arguments,
+                "List the keys with this prefix that have a deadline", flags);
 }
 
 Status ShowDeadlines(Db* db, const CommonArguments& arguments,

@@ -40,7 +40,7 @@ struct Screen {
 // The flags that the commands share.
 struct CommonArguments {
   std::optional<std::string> key = std::nullopt;  // unset: all keys
-  bool prefix = false;
+  bool prefix = false;  // `key` is the value of --prefix
   std::string color = "auto";
   ValueArguments values = {};
   ObjectFlags objects = {};
@@ -49,6 +49,9 @@ struct CommonArguments {
   std::vector<std::string> names = {};
   bool show_status = false;
 };
+
+inline constexpr char kKeyWithPrefixError[] =
+    "pass either a key or --prefix PREFIX, not both";
 
 struct LogArguments : CommonArguments {
   Point since = {};

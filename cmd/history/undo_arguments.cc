@@ -1,11 +1,9 @@
 #include "cmd/history/undo_arguments.h"
 
 #include "base/cli/numbers.h"
-#include "base/cli/point_in_time.h"
 #include "base/cli/strings.h"
 #include "cmd/history/suggest.h"
 #include "cmd/history/terminal.h"
-#include "engine/stamp.h"
 #include "library/db/key_intervals.h"
 
 namespace strata::history {
@@ -40,15 +38,6 @@ void AddUndoPointFlags(UndoArguments* arguments, line::Flags* flags) {
                "The state at this revision or time: 1200, 10m or "
                "\"2026-03-01 14:00\"",
                flags);
-  flags->Add("to-revision", &arguments->to_revision, "")->hidden = true;
-  const auto set_time = [arguments](const std::string& word) {
-    ASSIGN_OR_RETURN(const PointInTime time,
-                     text::ParseTimeFlag(word, Tense::kPast));
-    arguments->to_time = engine::TimestampOf(time.nanos);
-    return Status::Ok();
-  };
-  flags->AddCustom("to-time", "", "", set_time, line::Kind::kText)->hidden =
-      true;
 }
 
 std::string CompleteUndoKeys(const UndoExtras& extras,
@@ -75,25 +64,6 @@ std::string CompleteUndoKeys(const UndoExtras& extras,
   return "";
 }
 
-std::string CompleteUndoPoint(const UndoExtras& extras,
-                              const line::Flags& flags,
-                              UndoArguments* arguments) {
-  const int points =
-      int{arguments->to.given()} + int{arguments->to_revision != 0} +
-      int{arguments->to_time.has_value()} + int{extras.before_deletion};
-  if (arguments->to_revision < 0 || (points == 0 && flags.Given("to-revision")))
-    return "the revision must be positive";
-  if (points != 1) {
-    return "undo needs one point to go back to: --to with a revision or time" +
-           extras.other_points;
-  }
-  if (!arguments->to.given()) {
-    arguments->to.revision = Revision(arguments->to_revision);
-    arguments->to.time = arguments->to_time;
-  }
-  return "";
-}
-
 }  // namespace
 
 void AddUndoFlags(UndoArguments* arguments, bool repeatable,
@@ -116,11 +86,12 @@ void AddUndoFlags(UndoArguments* arguments, bool repeatable,
   AddValueFlags(&arguments->values, flags);
 }
 
-std::string CompleteUndo(const UndoExtras& extras, const line::Flags& flags,
-                         UndoArguments* arguments) {
+std::string CompleteUndo(const UndoExtras& extras, UndoArguments* arguments) {
   std::string problem = CompleteUndoKeys(extras, arguments);
   if (!problem.empty()) return problem;
-  return CompleteUndoPoint(extras, flags, arguments);
+  if (arguments->to.given() != extras.before_deletion) return "";
+  return "undo needs one point to go back to: --to with a revision or time" +
+         extras.other_points;
 }
 
 std::string JsonUndoProblem(const UndoArguments& arguments) {

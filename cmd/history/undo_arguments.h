@@ -1,6 +1,5 @@
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -30,10 +29,6 @@ struct UndoArguments {
   std::string by = {};
   bool patch = false;
   ValueArguments values = {};
-
-  // The older spellings of --to. CompleteUndo moves them to `to`.
-  int64_t to_revision = 0;
-  std::optional<Timestamp> to_time = std::nullopt;
 };
 
 // What a program's own flags and arguments have selected, in addition to the
@@ -53,10 +48,9 @@ struct UndoExtras {
 // and prefixes.
 void AddUndoFlags(UndoArguments* arguments, bool repeatable,
                   line::Flags* flags);
-// Checks the parsed flags, and fills in which keys to undo and the revision or
-// time to go back to. Returns the usage error, or an empty string.
-std::string CompleteUndo(const UndoExtras& extras, const line::Flags& flags,
-                         UndoArguments* arguments);
+// Checks the parsed flags, and fills in which keys to undo. Returns the usage
+// error, or an empty string.
+std::string CompleteUndo(const UndoExtras& extras, UndoArguments* arguments);
 // With JSON output, an undo cannot ask for confirmation. Returns a usage error
 // unless --yes or --dry-run is given, and otherwise an empty string.
 std::string JsonUndoProblem(const UndoArguments& arguments);

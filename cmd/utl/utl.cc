@@ -107,11 +107,10 @@ void AddCommands(Command* root) {
 }
 
 OutputFormat ParseFormat(const std::string& name) {
-  // Released versions also accept the first three by number.
   const std::map<std::string, OutputFormat> formats = {
-      {"simple", OutputFormat::kSimple}, {"0", OutputFormat::kSimple},
-      {"json", OutputFormat::kJson},     {"1", OutputFormat::kJson},
-      {"table", OutputFormat::kTable},   {"2", OutputFormat::kTable},
+      {"simple", OutputFormat::kSimple},
+      {"json", OutputFormat::kJson},
+      {"table", OutputFormat::kTable},
       {"fields", OutputFormat::kFields}};
   const auto found = formats.find(name);
   return found == formats.end() ? OutputFormat::kUnsupported : found->second;
@@ -151,7 +150,6 @@ line::Outcome RunOnce(const Command& command, const Context& context) {
 line::Outcome Dispatch(const std::vector<std::string>& words, Context context) {
   Command root("stratautl <command> [options]", kAbout);
   root.notes = kFooter;
-  root.dialect = line::Dialect::kCli11;
   root.has_version_flag = true;
   std::string format = "simple";
   Duration timeout = std::chrono::seconds(10);

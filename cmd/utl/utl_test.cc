@@ -176,18 +176,6 @@ TEST_F(UtlTest, WrongCommandLinesExitWithOne) {
   }
 }
 
-TEST_F(UtlTest, ReleasedSpellingsStillWork) {
-  const std::string keys =
-      RunLine(&env_, {"db", "keys", kDb, "-w", "json"}).out;
-  ASSERT_NE(keys, "");
-  EXPECT_EQ(
-      RunLine(&env_, {"db", "-w1", "keys", kDb, "--limit=-1", "--rev", ""}).out,
-      keys);
-  EXPECT_EQ(RunLine(&env_, {"db", "get", "-5", kDb}).code, 0);
-  EXPECT_EQ(RunLine(&env_, {"db", "page", "0", kDb, "--hex=on"}).out,
-            RunLine(&env_, {"db", "page", "0", kDb, "--hex"}).out);
-}
-
 TEST(MigrateTest, OnlyEntriesAfterTheLastSnapshotPreventADowngrade) {
   for (const bool snapshot : {false, true}) {
     FakeEnv env;

@@ -630,15 +630,6 @@ int x = 1;
         self.assertEqual(list(docs_check.block_problems(self.top, "docs/tutorial-python.md", text)), [])
         self.assert_found(list(docs_check.block_problems(self.top, "docs/python.md", text)), "not in docs/examples")
 
-    def test_older_spellings(self) -> None:
-        for older in ("undo k --to-time 1h", "revert --author ann", "history k --by ann", "history --user ann",
-                      "diff k --from 2", "purge a/ --prefix --yes", "`history a/ --prefix`", "keep set a/ --age 1y"):
-            self.assert_found(docs_check.spelling_problems("docs/a.md", older), "older spelling")
-            self.assertEqual(docs_check.spelling_problems("docs/a.md", f"### Older spellings\n{older}\n## Next"), [])
-        for chosen in ("undo k --to 1h --by ann", "db import --author-field who", "history --user ann:secret",
-                       "`history` and `put --by ann`", "history --prefix a/ -p", "keep set --prefix a/ --age 1y"):
-            self.assertEqual(docs_check.spelling_problems("docs/a.md", chosen), [], chosen)
-
     def found_in_contents(self, text):
         self.plant("docs/a.md", "# A\n")
         self.plant("docs/README.md", "# Manual\n" + text)

@@ -8,7 +8,6 @@
   which is compiled and run. A tutorial's blocks are run from the page, by tests/operate/tutorial_test.py.
 - A `console` block is run by readme_test, by tutorial_test, or by manual_test of tests/operate or tests/replication/postgres.
 - Each page of docs/ is listed in exactly one part of docs/README.md.
-- The manual writes a prefix, a time and a person in one way. tests/etcd/commands/slips_test.py checks the same of the help.
 """
 import re
 import shlex
@@ -27,19 +26,6 @@ INSTALLED = ("stratabench",)
 CONTENTS = "docs/README.md"
 CODE = (".cc", ".h", ".py", ".bzl", ".bazel", ".sh", ".proto")
 LANGUAGES = ("", "sh", "console", "c", "cpp", "python", "text")
-# The spellings that only scripts of earlier releases use, each with its successor. A command ends at a ` or a |.
-OLDER_SPELLINGS = {
-    r"--to-(revision|time)\b": "--to",
-    r"--author(?![\w-])": "--made-by-user",
-    r"\bhistory [^`|\n]*--by\b": "--made-by",
-    r"\bhistory [^`|\n]*--user[ =][\w-]+(?![\w:-])": "--made-by-user",
-    r"\bdiff [^`|\n]*--(from|to)(?![\w-])": "--since and --until",
-    r"\b(history|diff|ttl|purge) [^`|\n]*[^`| \n] --prefix( -|`|$)": "--prefix PREFIX",
-    r"\bkeep (set|remove) [\w/]*/": "--prefix PREFIX",
-}
-# These pages tell the users of earlier releases what has changed.
-ABOUT_RELEASES = ("docs/upgrading.md", "docs/compatibility.md")
-_OLDER_SECTION = re.compile(r"^### Older spellings\n.*?(?=^#)", re.MULTILINE | re.DOTALL)
 
 
 def documents(top):
@@ -145,14 +131,6 @@ def block_problems(top, name, text):
             yield f"{name}:{line}: this code is not in docs/examples"
 
 
-def spelling_problems(name: str, text: str) -> list[str]:
-    if name in ABOUT_RELEASES:
-        return []
-    return [f"{name}: `{found.group()}` is an older spelling; write {successor}"
-            for pattern, successor in OLDER_SPELLINGS.items()
-            for found in re.finditer(pattern, _OLDER_SECTION.sub("", text), re.MULTILINE)]
-
-
 def contents_problems(top):
     """A part is a `##` section. A link to a heading of a page is only a cross-reference."""
     contents = tree.read(top, CONTENTS) if (top / CONTENTS).exists() else ""
@@ -175,7 +153,6 @@ def problems(top):
         text = tree.read(top, name)
         found += link_problems(top, folders, name, text)
         found += block_problems(top, name, text)
-        found += spelling_problems(name, text)
     for name in tree.files(top):
         if name.endswith(CODE):
             found += comment_problems(top, folders, name, tree.read(top, name))

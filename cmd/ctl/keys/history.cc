@@ -1,9 +1,7 @@
 // The commands that cmd/history/ implements, on a cluster or an archive.
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
-#include <utility>
 
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
@@ -47,6 +45,8 @@ line::Outcome ShowForKeys(Context& context, const PastSource& source,
     if (!names.ok())
       return line::Outcome::BadArguments(names.status().message());
     keys->names = *names;
+  } else if (keys->prefix && !context.arguments.empty()) {
+    return line::Outcome::BadArguments(history::kKeyWithPrefixError);
   } else if (context.arguments.size() > 1) {
     return line::Outcome::BadArguments(
         context.command->name() + " takes at most one key" +
@@ -59,24 +59,6 @@ line::Outcome ShowForKeys(Context& context, const PastSource& source,
   return SuggestUser(ShowFrom(context, source, show));
 }
 
-// --user is the global flag for the login. After the command, and without a
-// password, it is an older spelling of --made-by-user.
-line::Outcome RunHistory(Context& context, const PastSource& source,
-                         history::LogArguments* arguments) {
-  const bool by_user = context.command->flags.Given("user") && arguments->user;
-  if (by_user && context.client.user.empty() &&
-      !context.client.password.empty()) {
-    context.client.user = *std::exchange(arguments->user, std::nullopt);
-  }
-  line::Outcome outcome = ShowForKeys(
-      context, source, arguments, [arguments](Db* db, const auto& screen) {
-        return history::ShowLog(db, *arguments, screen);
-      });
-  const Status& status = outcome.status();
-  if (status.reason() != Reason::kUserEmpty) return outcome;
-  return status.WithMessage(status.message() + " before the word \"history\"");
-}
-
 void AddHistoryCommand(Command* root) {
   const auto arguments = std::make_shared<history::LogArguments>();
   Command* const command =
@@ -84,16 +66,6 @@ void AddHistoryCommand(Command* root) {
                 Group::kHistory);
   command->yields_abbreviations = true;
   history::AddLogFlags(arguments.get(), &command->flags);
-  const auto set_user = [root, arguments](const std::string& name) {
-    if (name.contains(':')) {
-      return root->flags.Find("user")->SetAsPflag(name);
-    }
-    arguments->user = name;
-    return Status::Ok();
-  };
-  Flag* const user =
-      command->flags.AddCustom("user", "", "", set_user, line::Kind::kText);
-  user->follows_command = user->hidden = true;
   const auto source = std::make_shared<PastSource>();
   source->AddFlags(&command->flags);
   command->notes =
@@ -107,7 +79,10 @@ void AddHistoryCommand(Command* root) {
       "  history --contains-file leaked.txt\n"
       "  history --since '2026-03-01 14:00' --until 1200 -w json";
   command->run = [arguments, source](Context& context) {
-    return RunHistory(context, *source, arguments.get());
+    return ShowForKeys(context, *source, arguments.get(),
+                       [&](Db* db, const auto& screen) {
+                         return history::ShowLog(db, *arguments, screen);
+                       });
   };
 }
 

@@ -103,8 +103,7 @@ std::string CompletePlan(const Context& context, history::UndoArguments* shared,
       .other_selections = ", or --namespace or --kubernetes",
       .other_points = ", or --before-deletion"};
   if (!extras.selects_objects) extras.words = context.arguments;
-  std::string problem =
-      history::CompleteUndo(extras, context.command->flags, shared);
+  std::string problem = history::CompleteUndo(extras, shared);
   request->selection.keys = shared->keys;
   request->selection.prefixes = shared->prefixes;
   request->to_revision = shared->to.revision.value();

@@ -26,8 +26,7 @@ namespace {
 struct ArchiveRestoreOptions {
   ArchiveOptions archive = {};
   node::RestoreOptions member = DefaultMember();
-  // --to sets either to_revision or to_time. The older flags that set each of
-  // them directly still work.
+  // --to sets either to_revision or to_time.
   int64_t to_revision = 0;
   std::optional<std::string> to_time = std::nullopt;
   uint64_t to_index = 0;
@@ -47,7 +46,7 @@ Status CheckRestoreFlags(const line::Flags& flags,
     return std::ranges::count_if(
         names, [&flags](const auto& name) { return flags.Given(name); });
   };
-  if (given({"to", "to-revision", "to-time", "to-index"}) > 1) {
+  if (given({"to", "to-index"}) > 1) {
     return InvalidArgumentError(
         "pass only one point, with either --to or --to-index");
   }
@@ -55,8 +54,7 @@ Status CheckRestoreFlags(const line::Flags& flags,
     return InvalidArgumentError(
         "pass only one of --keep-revision and --new-revision");
   }
-  if ((flags.Given("to-revision") && options.to_revision <= 0) ||
-      (flags.Given("new-revision") && options.new_revision <= 0)) {
+  if (flags.Given("new-revision") && options.new_revision <= 0) {
     return InvalidArgumentError("a revision must be at least 1");
   }
   if (flags.Given("snapshot") &&
@@ -395,12 +393,6 @@ void AddArchiveRestoreFlags(ArchiveRestoreOptions* options,
       "Restore this revision, even if it was compacted later, or "
       "the state at this time: 10m, \"yesterday 9:30\" or RFC 3339",
       set_point, line::Kind::kText);
-  flags->Add("to-revision", &options->to_revision, "")->hidden = true;
-  flags
-      ->AddCustom("to-time", "", "",
-                  line::Store(&options->to_time, std::identity()),
-                  line::Kind::kText)
-      ->hidden = true;
   flags->Add("to-index", &options->to_index,
              "Restore the state after this log entry");
   flags->Add("timeline", &options->timeline,

@@ -217,8 +217,7 @@ TEST_P(ArchiveCommandTest, AWrongKeyIsNamed) {
 
 TEST_P(ArchiveCommandTest, ADryRunWritesNothing) {
   const Words before = *env_.List(".");
-  nlohmann::json dry =
-      RunJson("restore --to-time 2020-09-13T12:26:47.5Z --dry-run");
+  nlohmann::json dry = RunJson("restore --to 2020-09-13T12:26:47.5Z --dry-run");
   EXPECT_EQ(*env_.List("."), before);
   nlohmann::json real = RunJson("restore --to 2020-09-13T12:26:47.5Z");
   EXPECT_EQ(real["revision"], 7);
@@ -236,10 +235,8 @@ TEST_P(ArchiveCommandTest, ADryRunWritesNothing) {
 
 TEST_P(ArchiveCommandTest, RefusesWhatItWouldHaveToGuess) {
   for (const char* flags :
-       {"--to=0", "--to=", "--to=11", "--to=4 --to-revision=4",
-        "--to-revision=0", "--to-revision=", "--to-time=", "--to-revision=11",
-        "--to-revision=2", "--to-revision=4 --to-index=4", "--timeline=f",
-        "--to-time=2200-01-01T00:00:00Z", "--new-revision=10",
+       {"--to=0", "--to=", "--to=11", "--to=2", "--to=4 --to-index=4",
+        "--timeline=f", "--to=2200-01-01T00:00:00Z", "--new-revision=10",
         "--new-revision=99 --keep-revision", "--snapshot=key", "--snapshot=",
         "--snapshot=s --data-dir=d", "--initial-cluster=a=http://a:1"}) {
     EXPECT_EQ(Run(std::string("restore ") + flags).code, 1) << flags;
@@ -255,7 +252,7 @@ TEST_P(ArchiveCommandTest, TwoRestoresNeverGiveOutTheSameRevisions) {
     highest = revision;
   };
   expect_new("--data-dir one");
-  expect_new("--snapshot two --to-revision 4");
+  expect_new("--snapshot two --to 4");
   EXPECT_EQ(Run("restore --new-revision " + std::to_string(highest)).code, 1);
   for (const std::string round : {"1", "2"}) {
     expect_new(Member("a") + "--data-dir a" + round);
@@ -277,7 +274,7 @@ TEST_P(ArchiveCommandTest, ChangesFromTheFutureAreAWarning) {
   source_->Put("ahead", "v");
   source_->entry(source_->position().index).time *= 4;
   source_->Cut();
-  EXPECT_THAT(Run("restore --dry-run", {"--to-time", "1 second ago"}).err,
+  EXPECT_THAT(Run("restore --dry-run", {"--to", "1 second ago"}).err,
               HasSubstr("a clock is wrong"));
 }
 
@@ -314,7 +311,7 @@ TEST_P(ArchiveCommandTest, ListsAParentWithoutAnUnknownRevision) {
 TEST_P(ArchiveCommandTest, MembersRestoredSeparatelyAgreeOrAreRefused) {
   nlohmann::json a = RunJson("restore" + Member("a"));
   const std::string exact = a["other_members"];
-  EXPECT_THAT(Run("restore" + Member("b"), {"--to-time", "1 second ago"}).err,
+  EXPECT_THAT(Run("restore" + Member("b"), {"--to", "1 second ago"}).err,
               AllOf(HasSubstr("use on every member"), HasSubstr(exact)));
   EXPECT_EQ(RunJson("restore" + Member("b"))["cluster_id"], a["cluster_id"]);
   // The old cluster writes once more, which must not split the new one.

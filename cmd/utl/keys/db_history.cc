@@ -27,7 +27,6 @@ void AddDbDiff(Command* db) {
   auto options = std::make_shared<DbDiffArguments>();
   Command* command =
       db->Add("diff", "Show what differs between two times or revisions");
-  command->yields_abbreviations = true;
   AddKeyOrObjects(command, &options->key);
   AddLiveTarget(command, &options->target);
   history::AddDiffFlags(&options->diff, &command->flags);
@@ -47,7 +46,6 @@ void AddDbTtl(Command* db) {
   auto options = std::make_shared<DbTtlArguments>();
   Command* command =
       db->Add("ttl", "Show when a key expires, or list the keys that do");
-  command->yields_abbreviations = true;
   command->positionals.Add("KEY", &options->key, "The key; without it, all");
   history::AddDeadlineFlags(&options->keys, &command->flags);
   AddLiveTarget(command, &options->target);
@@ -114,10 +112,10 @@ StatusOr<LiveTarget> SplitArguments(const Context& context, LiveTarget target,
         "unexpected argument " + Quoted(context.arguments[2]) +
         "; KIND NAME needs --namespace or --kubernetes");
   }
-  if (context.arguments.size() == 1 && target.data_dir.empty() &&
-      !keys->prefix) {
+  if (context.arguments.size() == 1 && target.data_dir.empty()) {
     target.file = context.arguments[0];
   } else if (!context.arguments.empty()) {
+    if (keys->prefix) return InvalidArgumentError(history::kKeyWithPrefixError);
     keys->key = context.arguments[0];
   }
   return target;

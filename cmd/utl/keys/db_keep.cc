@@ -86,7 +86,6 @@ Status ListRules(const Context& context, const LiveTarget& target) {
 void AddDbKeep(Command* db) {
   Command* const keep =
       db->Add("keep <command>", "Rules that keep history past compactions");
-  keep->yields_abbreviations = true;
   keep->notes = "Example:\n\n  stratautl db keep list data";
 
   const auto rule = std::make_shared<history::KeepFlags>();
@@ -121,7 +120,6 @@ void AddDbPurge(Command* db) {
   flags->places = "the data directory";
   Command* const purge = db->Add("purge KEY... [DIR]",
                                  "CHANGES THE STORE: remove the past of keys");
-  purge->yields_abbreviations = true;
   AddPurgeFlags(flags.get(), &purge->flags);
   purge->notes =
       std::string(history::kPurgeNotes) + "\n" + kClosedOrShared +

@@ -9,7 +9,6 @@
 
 #include "base/bytes.h"
 #include "base/strings.h"
-#include "cmd/history/spelling.h"
 #include "cmd/history/suggest.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/target.h"
@@ -360,7 +359,6 @@ void AddHistory(Command* db) {
   flags->Group(kLogGroup);
   flags->Add("log", &options->as_log, "Only select this format");
   history::AddLogFlags(&options->log, flags);
-  history::AddOlderSpelling("user", "made-by-user", flags);
   command->notes =
       "Without those options it lists the stored records, oldest first, each "
       "with\n"

@@ -105,14 +105,13 @@ Json UndoJson(const UndoResult& done, bool values) {
 }
 
 // Returns the usage error, or an empty string.
-std::string CompleteDbUndo(const Context& context, const line::Flags& flags,
-                           UndoArguments* arguments) {
+std::string CompleteDbUndo(const Context& context, UndoArguments* arguments) {
   history::UndoExtras extras = {};
   if (const auto key = TakeLeadingWord(context, &arguments->target))
     extras.words = {*key};
   const bool lacks_keys = extras.words.empty() && arguments->keys.empty() &&
                           arguments->prefixes.empty() && !arguments->all;
-  const std::string problem = history::CompleteUndo(extras, flags, arguments);
+  const std::string problem = history::CompleteUndo(extras, arguments);
   if (!problem.empty()) return problem + (lacks_keys ? ", and then DIR" : "");
   if (arguments->keys.size() + arguments->prefixes.size() > 1)
     return "db undo takes one key or prefix";
@@ -174,9 +173,8 @@ line::Outcome UndoKeys(const Context& context, const UndoArguments& arguments) {
           kExitIncomplete};
 }
 
-line::Outcome RunDbUndo(const Context& context, UndoArguments arguments,
-                        const line::Flags& flags) {
-  const std::string problem = CompleteDbUndo(context, flags, &arguments);
+line::Outcome RunDbUndo(const Context& context, UndoArguments arguments) {
+  const std::string problem = CompleteDbUndo(context, &arguments);
   if (!problem.empty()) return line::Outcome::BadArguments(problem);
   return UndoKeys(context, arguments);
 }
@@ -238,8 +236,8 @@ void AddDbUndo(Command* db) {
       "Except for a dry run, the store must be closed, or open as shared.\n"
       "The exit statuses are those of `stratactl undo`. Example:\n\n"
       "  stratautl db undo --prefix conf/ --to 10m -p data";
-  command->run = [undo, flags](const Context& context) {
-    return RunDbUndo(context, *undo, *flags);
+  command->run = [undo](const Context& context) {
+    return RunDbUndo(context, *undo);
   };
 }
 

@@ -186,7 +186,6 @@ StatusOr<std::unique_ptr<Db>> OpenToWrite(Env* env, const WriteTarget& target) {
 }
 
 void AddWriteTarget(Command* command, Target* target) {
-  command->yields_abbreviations = true;
   command->positionals.Add("DIR", &target->file, "The data directory");
   command->flags.Add("data-dir", &target->data_dir,
                      "The data directory, instead of DIR");

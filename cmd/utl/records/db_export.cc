@@ -102,7 +102,6 @@ void AddDbExport(Command* db) {
   auto options = std::make_shared<DbExportArguments>();
   Command* command =
       db->Add("export", "Print the records, or their history, as JSON Lines");
-  command->yields_abbreviations = true;
   AddLiveTarget(command, &options->target);
   command->flags.Add("prefix", &options->prefix,
                      "Only the keys that begin with this");

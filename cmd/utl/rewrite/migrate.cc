@@ -194,7 +194,6 @@ void AddMigrate(Command* root) {
       root->Add("migrate",
                 "CHANGES THE FILE: set the storage version for an etcd release",
                 kEtcdutlGroup);
-  command->dialect = line::Dialect::kCobra;
   line::Flags* const flags = &command->flags;
   flags
       ->Add("data-dir", &options->data_dir,

@@ -192,7 +192,7 @@ class FaultsTest(unittest.TestCase):
 
     def check_restores(self, witness, load):
         for revision, keys in sorted(witness.keys.items()):
-            restored = self.tool.state(f"--to-revision={revision}")
+            restored = self.tool.state(f"--to={revision}")
             self.assertEqual(restored.keys, keys, f"at revision {revision}")
             attached = {lease for *_, lease in keys.values() if lease}
             self.assertLessEqual(attached, restored.leases, f"at revision {revision}")

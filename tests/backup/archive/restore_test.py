@@ -57,14 +57,14 @@ class RestoreTest(unittest.TestCase):
     def test_strata_and_etcd_start_on_a_restored_directory(self):
         for number, binary in enumerate([STRATAD, server.ETCD_3_5]):
             data = self.root / f"data{number}"
-            self.tool.archive("restore", "--to-revision=3", f"--data-dir={data}", *ALONE)
+            self.tool.archive("restore", "--to=3", f"--data-dir={data}", *ALONE)
             with server.Server(binary, data_dir=data, level="3.5") as member:
                 self.check(member, (number + 1) * 2 * 10**9)
 
     def test_etcd_restores_the_snapshot(self):
         for revision, flags in [(2 * 10**9, []), (3, ["--keep-revision"])]:
             snapshot, data = self.root / f"{revision}.db", self.root / f"{revision}.etcd"
-            self.tool.archive("restore", "--to-revision=3", f"--snapshot={snapshot}", *flags)
+            self.tool.archive("restore", "--to=3", f"--snapshot={snapshot}", *flags)
             subprocess.run([server.ETCDUTL_3_5, "snapshot", "restore", snapshot, f"--data-dir={data}", *ALONE],
                            capture_output=True, check=True)
             with server.Server(server.ETCD_3_5, data_dir=data) as member:
@@ -80,14 +80,14 @@ class RestoreTest(unittest.TestCase):
 
         *early, late = members.members
         for member in early:
-            (restored,) = self.tool.archive("restore", "--to-revision=3", *flags(member))
+            (restored,) = self.tool.archive("restore", "--to=3", *flags(member))
             member.launch()
         for member in early:
             member.wait("healthy", member.healthy, 60)
         self.check(early[0], 2 * 10**9)
         early[0].put("new", "3")
         harness.wait_archived(members.leader())
-        refused = subprocess.run(self.command("--to-revision=3", *flags(late)), capture_output=True, text=True,
+        refused = subprocess.run(self.command("--to=3", *flags(late)), capture_output=True, text=True,
                                  check=False)
         exact = re.search(r"has not yet started in it, use:\n  (.*)\n", refused.stderr)
         self.assertEqual(exact and exact[1], restored["other_members"], refused.stderr)

@@ -269,7 +269,7 @@ class StandbyTest(unittest.TestCase):
             self.must(primary, *command.split())
         self.must(primary, ROOT, "put", "other", "value")
         self.await_copy(standby, primary, ROOT)
-        undo = "undo", "--prefix=key", "--to-revision=2", "--yes", f"--temp-dir={self.archive.root}"
+        undo = "undo", "--prefix=key", "--to=2", "--yes", f"--temp-dir={self.archive.root}"
         self.fails(standby, "pass --user", "standby", "promote")
         self.fails(primary, "pass --user", *undo)
         refused = ctl(standby, ROOT, *undo).stdout

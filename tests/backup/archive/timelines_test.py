@@ -74,8 +74,8 @@ class TimelinesTest(unittest.TestCase):
         with self.single("copy") as member:
             self.write(member, "d")
         self.check("abc", "ad")
-        self.assertRaisesRegex(server.ServerError, "2 lineages", self.tool.state, "--to-revision=3")
-        self.assertEqual(set(self.tool.state("--to-revision=2").keys), {encoded("a")})
+        self.assertRaisesRegex(server.ServerError, "2 lineages", self.tool.state, "--to=3")
+        self.assertEqual(set(self.tool.state("--to=2").keys), {encoded("a")})
         self.assertEqual(self.tool.archive("list")[1]["first_revision"], 2)
 
     def test_restores_begin_timelines(self):
@@ -159,7 +159,7 @@ class TimelinesTest(unittest.TestCase):
             finally:
                 learner.process.send_signal(signal.SIGCONT)
             harness.wait_archived(learner, 4)
-        self.assertEqual(set(self.tool.state(f"--to-time={frozen}").keys) - {""}, set(map(encoded, "ab")))
+        self.assertEqual(set(self.tool.state(f"--to={frozen}").keys) - {""}, set(map(encoded, "ab")))
 
     def test_a_forced_new_cluster_begins_a_timeline(self):
         with self.single() as member:

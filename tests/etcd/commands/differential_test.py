@@ -48,15 +48,14 @@ UTL_SHAPES = {
     "defrag --data-dir DATA": ["-w json", "extra"],
 }
 UTL_LINES = ["", "--help", "help", "help snapshot status", "snapshot", "snapshot status", "snapshot status -h",
-             "snapshot status -- FILE", "snapshot restore --data-dir NEW",
+             "snapshot status -- FILE", "snapshot restore --data-dir NEW", "snapshot status --nope --help",
+             "snapshot restore FILE --data-dir NEW --skip-hash-check=yes",
              "defrag", "defrag --data-dir", "version", "version extra", "snapshto", "--data-dir DATA defrag"]
 UTL_DIFFERENCES = {
     "snapshot nonsense": (0, 1),
     "snapshot -w status FILE": (0, 1),  # FILE is the unknown subcommand
     "snapshot FILE status FILE": (0, 1),
     "snapshot restore": (1, 128),  # as etcdutl 3.7, which does not require --data-dir
-    "snapshot restore FILE --data-dir NEW --skip-hash-check=yes": (1, 0),
-    "snapshot status --nope --help": (1, 0),
     "--version": (1, 0),
 }
 

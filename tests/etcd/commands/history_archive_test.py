@@ -88,8 +88,8 @@ class FromArchive(unittest.TestCase):
                          r'- {9}by "eve\\x1b"  changed  k\n.*- {23}changed  k\n.*by ann {8}added')
         self.assertEqual([json.loads(line).get("by") for line in self.live("history k -w json").splitlines()],
                          ["eve\x1b", None, "ann"])
-        self.assertEqual(self.live("history k --author ann"), "")
-        line, backup = "history k --by ann -p", self.archive.root / "backup"
+        self.assertEqual(self.live("history k --made-by-user ann"), "")
+        line, backup = "history k --made-by ann -p", self.archive.root / "backup"
         shown = self.live(line)
         self.assertRegex(shown, "^revision 2\nBy:   ann\nDate")
         self.live(f"snapshot save {backup}")
@@ -112,11 +112,11 @@ class FromArchive(unittest.TestCase):
             self.new_base()
         self.member.stop()
         self.assertEqual((self.read("history --since 1h -p -w json"), self.said), ("".join(log), ""))
-        self.assertRegex(self.read("history a/0 --author root -n 1"), "^4  20.* root +deleted  a/0")
+        self.assertRegex(self.read("history a/0 --made-by-user root -n 1"), "^4  20.* root +deleted  a/0")
         for point, state in states.items():
             self.assertEqual(self.read(f"get '' --prefix --at {point}"), state)
-        self.assertEqual(self.read("diff --from 3 --to 14 --keys-only").split()[:2], ["deleted", "a/0"])
-        self.assertIn("-0\n+4\n", self.read(f"diff b --from {next(iter(states))}"))
+        self.assertEqual(self.read("diff --since 3 --until 14 --keys-only").split()[:2], ["deleted", "a/0"])
+        self.assertIn("-0\n+4\n", self.read(f"diff b --since {next(iter(states))}"))
         self.assertEqual(self.read("get b") + self.read("get b --rev 6"), "b\n4\nb\n1\n")
         self.assertIn("is in the future", self.read("get b --at 99", 1))
         self.live("history --archive ''", 128)
@@ -130,13 +130,13 @@ class FromArchive(unittest.TestCase):
         self.new_base()
         self.write("put z 2", "purge u/ --prefix -y", "put u/gone again", "purge token -y", "put z 3")
         for _ in ("after the last base", "before it"):
-            for line in ("history -p", "history u/stays -p", "history u/gone -p", "diff --from 4",
-                         "diff --from 6 --to 9", "get u/ --from-key --at 6 --limit 1", "get u/gone --at 2"):
+            for line in ("history -p", "history u/stays -p", "history u/gone -p", "diff --since 4",
+                         "diff --since 6 --until 9", "get u/ --from-key --at 6 --limit 1", "get u/gone --at 2"):
                 self.assertEqual(self.read(line), self.live(line), line)
             for line in ("get token --at 4", "get u/ --prefix --at 3"):
                 self.assertIn("its past was purged", self.read(line, 1))
             self.write("archive base")
-        self.read("undo --all --to-revision 4 -y", 7)
+        self.read("undo --all --to 4 -y", 7)
         self.assertEqual(self.live("get '' --prefix --print-value-only"), "rotated\nharmless\n")
         self.member.stop()
         self.segment(9).unlink()
@@ -152,7 +152,7 @@ class FromArchive(unittest.TestCase):
         self.write("put k good", "put k bad")
         for directory, flags in (("kept", ["--keep-revision"]), ("skipped", [])):
             self.member.stop()
-            tool.archive("restore", f"--data-dir={self.archive.root / directory}", "--to-revision=2", *flags,
+            tool.archive("restore", f"--data-dir={self.archive.root / directory}", "--to=2", *flags,
                          f"--timeline={tool.timelines()[-1]}", f"--initial-cluster=default={server.ADVERTISED_PEER}",
                          f"--initial-advertise-peer-urls={server.ADVERTISED_PEER}")
             self.serve(directory)
@@ -175,7 +175,7 @@ class FromArchive(unittest.TestCase):
         self.assertEqual(self.values(), ["bad", "good", "4", "3", "6"])
         self.member.stop()
         harness.Tool(STRATAUTL, self.archive).archive(
-            "restore", f"--data-dir={self.archive.root / 'restored'}", "--to-revision=5",
+            "restore", f"--data-dir={self.archive.root / 'restored'}", "--to=5",
             f"--initial-cluster=default={server.ADVERTISED_PEER}",
             f"--initial-advertise-peer-urls={server.ADVERTISED_PEER}")
         self.serve("restored")
@@ -194,7 +194,7 @@ class FromArchive(unittest.TestCase):
         self.member.stop()
         self.assertEqual(self.values("k"), list("876543"))
         self.assertRegex(self.said, r"(?s)up to revision 3 \(20.*--archive-retention")
-        self.assertIn("begins at revision 3 (20", self.read("diff --from 1h", 1))
+        self.assertIn("begins at revision 3 (20", self.read("diff --since 1h", 1))
         segment = self.segment(6)
         segment.write_bytes(segment.read_bytes()[:-1])
         self.assertIn(segment.name, self.read("history", 1))
@@ -221,7 +221,7 @@ class FromArchive(unittest.TestCase):
     def test_a_signal_ends_the_output_of_a_batch(self) -> None:
         self.serve()
         self.write(*(f"put k{number} v" for number in range(20)), "del k --prefix")
-        for line in ("history -p", "diff --from 21"):
+        for line in ("history -p", "diff --since 21"):
             done = subprocess.run([*self.on_archive(line), "--textconv=kill -INT $PPID; cat"], capture_output=True,
                                   env=server.clean_environment(), check=False)
             self.assertIn(b"interrupted", done.stderr)

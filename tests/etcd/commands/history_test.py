@@ -84,7 +84,7 @@ class OnStrata(Case):
         cluster.wait("midnight", lambda: (datetime.datetime.now(good.tzinfo) - good).seconds >= 1)
         when = f"23:59:59.{good:%f}"
         self.assertEqual(self.ctl("get", "k", "--at", when, TZ=zone), "k\ngood\n")
-        self.assertRegex(self.ctl("undo", "--all", "--to-time", when, "--dry-run", TZ=zone),
+        self.assertRegex(self.ctl("undo", "--all", "--to", when, "--dry-run", TZ=zone),
                          f"The state at {TIME} is revision 2\n")
         self.assertIn("before the first write", self.ctl("undo", "--all", "--to", "1h", "--dry-run"))
         self.assertIn("added", self.ctl("history", "--since", "yesterday", "--until", "yesterday", TZ=zone))
@@ -108,7 +108,7 @@ class OnStrata(Case):
         self.assertEqual((expiry["change"], expiry["expired"]), ("deleted", True))
         self.assertEqual(self.ctl("get", "b", "z", "--at", put["time"]), "b\nplain\nc\ntoken\n")
         self.assertEqual(self.ctl("get", "b", "z", "--at", put["deadline"]), "b\nplain\n")
-        self.assertRegex(self.ctl("diff", "a", "--from", 2), f"changed a\nDeadline: {TIME}\n")
+        self.assertRegex(self.ctl("diff", "a", "--since", 2), f"changed a\nDeadline: {TIME}\n")
         self.assertRegex(self.ctl("ttl"), f"^a: expires in .*, at {TIME}\n$")
         self.assertEqual(self.ctl("ttl", "--prefix", "b"), "")
 
@@ -125,12 +125,12 @@ class OnStrata(Case):
         done = run(STRATACTL, "--endpoints", self.endpoint, PATIENT, "history", "/a/text", "--since", "1h")
         self.assertRegex(done.stdout, f"^6  {TIME}  -         deleted  /a/text\n3  {TIME}  - +changed  /a/text\n$")
         self.assertRegex(done.stderr, rf"^Note: the changes up to revision 4 \({TIME}\) have been compacted\n{MORE}$")
-        for command in ("get /b --at 2", "diff --from 1h", "undo --all --to-time 1h", "undo --all --to-revision 2",
+        for command in ("get /b --at 2", "diff --since 1h", "undo --all --to 1h", "undo --all --to 2",
                         "undo --exact /b --before-deletion"):
             self.assertRegex(self.ctl(*command.split(), status=1), r"begins at revision 4 \(2.*keep set.*--archive")
         for arguments, status, error in [
-                (("diff", "--from", "1h"), 1, "has been compacted: the history begins at revision 4"),
-                (("diff", "--from", 9), 1, "revision 9 is in the future: the store is at revision 6"),
+                (("diff", "--since", "1h"), 1, "has been compacted: the history begins at revision 4"),
+                (("diff", "--since", 9), 1, "revision 9 is in the future: the store is at revision 6"),
                 (("diff", "/a/"), 1, '"since" not set'),
                 (("history", "--since", 6, "--until", 5), 1, "--since is later than --until"),
                 (("history", "--since", "soon"), 1, "is not a valid time"),
@@ -156,7 +156,7 @@ class OnStrata(Case):
         done = run(STRATACTL, "--endpoints", self.endpoint, PATIENT, "history", "k", "--since", "1h")
         self.assertRegex(self.check(done, 0), f"^1003  {TIME}  -         changed  k\n2 +{TIME}  - +added    k\n$")
         self.assertRegex(done.stderr, f"^Note: the changes up to revision 1002 have been compacted\n{MORE}$")
-        for command in ("get k --at 1h", "diff --from 1h", "history --until 1h", "undo --all --to-time 1h"):
+        for command in ("get k --at 1h", "diff --since 1h", "history --until 1h", "undo --all --to 1h"):
             with self.subTest(command):
                 error = self.ctl(*command.split(), status=1)
                 self.assertIn("The revisions before 1002 have been compacted", error)
@@ -181,16 +181,16 @@ class OnStrata(Case):
             self.assertEqual(self.ctl("get", "/a/text", "--print-value-only", "--at", time), value)
             self.assertEqual(self.ctl("get", "/a/text", "--print-value-only", "--at", time[:-6], **zone), value)
         time = objects(self.ctl("history", "/b", "-w", "json"))[0]["time"]
-        self.assertEqual(self.ctl("diff", "--from", time, "--keys-only"), "added    /a/json\ndeleted  /a/text\n")
-        self.assertIn("to revision 4:", self.ctl("undo", "--all", "--to-time", time, "--yes"))
-        self.assertEqual(self.ctl("diff", "--from", time), "")
+        self.assertEqual(self.ctl("diff", "--since", time, "--keys-only"), "added    /a/json\ndeleted  /a/text\n")
+        self.assertIn("to revision 4:", self.ctl("undo", "--all", "--to", time, "--yes"))
+        self.assertEqual(self.ctl("diff", "--since", time), "")
 
     def test_a_directory_reads_like_its_server(self):
         member = self.serve()
         self.write_story()
         self.ctl("put", "/a/session", "x", "--ttl", "1h")
-        lines = [("history", "/a/", "--prefix", "-p"), ("history", "/a/text", "--since", "1h", "-w", "json"),
-                 ("diff", "--from", 3), ("diff", "--prefix", "/a/", "--from", "1h", "--to", 5, "-w", "json"),
+        lines = [("history", "--prefix", "/a/", "-p"), ("history", "/a/text", "--since", "1h", "-w", "json"),
+                 ("diff", "--since", 3), ("diff", "--prefix", "/a/", "--since", "1h", "--until", 5, "-w", "json"),
                  ("get", "/a/text", "--at", 3)]
         served = [self.ctl(*line) for line in lines]
         deadline = objects(self.ctl("ttl", "/a/session", "-w", "json"))[0]["deadline"]
@@ -224,8 +224,8 @@ class OnStrata(Case):
 
         self.assertIn('\x1b[1madded "k\\x1b]0;x\\a\\n"\x1b[m\n\x1b[36m@@ -0,0 +1 @@\x1b[m\n'
                       "\x1b[32m+\\x1b[2J\\u009b\\r\x1b[m\n", on_terminal("history", "-p"))
-        self.assertIn("Binary value: 2 bytes", self.ctl("diff", "--from", 1))
-        for arguments in (("history",), ("history", "-p"), ("diff", "--from=1"), ("diff", "--from=1", "-w=plain")):
+        self.assertIn("Binary value: 2 bytes", self.ctl("diff", "--since", 1))
+        for arguments in (("history",), ("history", "-p"), ("diff", "--since=1"), ("diff", "--since=1", "-w=plain")):
             self.assertRegex(on_terminal(*arguments, NO_COLOR="1"), r"^[ -~\n]+\Z")
 
     def test_undo_restores_deadlines(self):
@@ -237,7 +237,7 @@ class OnStrata(Case):
         cluster.wait("the expiry", lambda: self.ctl("get", "short") == "", 60)
         self.ctl("del", "long")
         self.ctl("put", "lasting", "x", "--ttl", "1h")
-        report = json.loads(self.ctl("undo", "--all", "--to-revision", 4, "--yes", "-w", "json"))
+        report = json.loads(self.ctl("undo", "--all", "--to", 4, "--yes", "-w", "json"))
         self.assertEqual(sorted((one["action"], one["text"]) for one in report["changes"]),
                          [("change", "lasting"), ("create", "long"), ("expired", "short")])
         self.assertEqual(self.ctl("ttl", "lasting"), "no deadline\n")
@@ -255,7 +255,7 @@ class OnStrata(Case):
             self.ctl("put", key, "x", "--ttl", "1h")
         revision = member.revision()
         self.ctl("del", "k", "--prefix")
-        self.ctl("undo", "--all", "--to-revision", revision, "--yes")
+        self.ctl("undo", "--all", "--to", revision, "--yes")
         member_id = int(member.ask("maintenance/status", {})["header"]["member_id"])
         callers = json.loads(member.page(f"/console/clients?member={member_id:x}")[1])["callers"]
         self.assertIn(sum(caller["requests"] for caller in callers), range(10, 300))
@@ -273,11 +273,11 @@ class OnStrata(Case):
             self.ctl(*line.split())
         self.assertRegex(self.ctl("--user", f"{eve}:pw", "history", "/a/k"),
                          rf'^3  {TIME}  "eve\\x1b\[2J"  deleted  /a/k\n2  {TIME}  root +added    /a/k\n$')
-        self.assertEqual(self.log("--user", "root:pw", "--user", eve), [(3, "deleted", "/a/k")])
+        self.assertEqual(self.log("--user", "root:pw", "--made-by-user", eve), [(3, "deleted", "/a/k")])
         self.assertEqual(len(self.log("--user", "root", "--password", "pw")), 3)
-        self.assertEqual(self.ctl("--user", f"{eve}:pw", "history", "/a/", "--prefix", "--user", "root").count("\n"), 1)
-        self.assertIn('pass --user before the word "history"', self.ctl("history", "--user", "root", status=1))
-        for command in (("history", "/b"), ("history",), ("diff", "--from", "1h"), ("ttl", "/b")):
+        by_root = self.ctl("--user", f"{eve}:pw", "history", "--prefix", "/a/", "--made-by-user", "root")
+        self.assertEqual(by_root.count("\n"), 1)
+        for command in (("history", "/b"), ("history",), ("diff", "--since", "1h"), ("ttl", "/b")):
             self.assertIn("permission denied", self.ctl("--user", f"{eve}:pw", *command, status=1))
         member.stop()
         self.assertIn(r'delete "/a/k", by user "eve\x1b[2J"',
@@ -288,14 +288,14 @@ class OnEtcd(Case):
     def test_revisions_work_and_times_are_errors(self):
         member = self.serve(server.ETCD_3_5)
         self.write_story()
-        self.check_backup(member, [("history", "/a/text", "-p"), ("diff", "--from", 3), ("get", "/a/text", "--at", 2)])
+        self.check_backup(member, [("history", "/a/text", "-p"), ("diff", "--since", 3), ("get", "/a/text", "--at", 2)])
         self.assertEqual(self.ctl("history", "/a/text", "-n", 1), "6  -  -         deleted  /a/text\n")
-        self.assertEqual(self.ctl("diff", "/a/text", "--from", 2, "--to", 3),
+        self.assertEqual(self.ctl("diff", "/a/text", "--since", 2, "--until", 3),
                          "from revision 2 to revision 3\n\nchanged /a/text\n@@ -1 +1 @@\n-one\n+two\n")
         for *command, advice in [("history", "--since", "1h", "--since takes a revision"),
-                                 ("history", "--user", "root", "cannot select changes by user"),
+                                 ("history", "--made-by-user", "root", "cannot select changes by user"),
                                  ("get", "/b", "--at", "1h", "--at takes a revision"),
-                                 ("undo", "--all", "--to-time", "1h", "pass --to REVISION or --archive"),
+                                 ("undo", "--all", "--to", "1h", "pass --to REVISION or --archive"),
                                  ("put", "k", "v", "--ttl", "1h", "use a lease"),
                                  ("ttl", "/b", "TTL")]:
             with self.subTest(command):
@@ -331,19 +331,19 @@ class Writing(Case):
         data = root / "data"
         for key, value in (("a", "one"), ("a", "two"), ("ab", "new")):
             self.utl("put", key, value, data, "--create")
-        undo = "undo", data, "--to-revision=2"
+        undo = "undo", data, "--to=2"
         self.assertEqual(self.utl(*undo, "--exact=a", "--dry-run", "-p"),
                          "Undo from revision 4 to revision 2:\n  change  a\n@@ -1 +1 @@\n-two\n+one\n1 to write\n")
         self.assertIn("pass --yes", self.utl(*undo, "--all", status=5))
-        for wrong in ((), ("--all", "--prefix=a"), ("--all", "--to-time=1h"), ("--all", "-w", "json")):
+        for wrong in ((), ("--all", "--prefix=a"), ("--all", "-w", "json")):
             self.assertRegex(self.utl(*undo, *wrong, status=128), "needs|remove --all")
         self.assertIn("Restored 2 keys", self.utl(*undo, "--prefix=a", "--yes", "--by=ann"))
-        self.assertRegex(self.utl("history", "a", data, "--by=ann"), f"^5  {TIME}  - +by ann  changed  a\n$")
-        self.assertIn("before the first write", self.utl("undo", data, "--all", "--to-time=1h", "--dry-run"))
+        self.assertRegex(self.utl("history", "a", data, "--made-by=ann"), f"^5  {TIME}  - +by ann  changed  a\n$")
+        self.assertIn("before the first write", self.utl("undo", data, "--all", "--to=1h", "--dry-run"))
         self.assertEqual(json.loads(self.utl("undo", data, "--all", "--to=1", "-y", "-w", "json"))["changes"],
                          [{"action": "delete", "key": "YQ==", "outcome": "written"}])
         self.utl("put", "jobs/1", "", data)
-        self.assertNotIn("Kubernetes", run(STRATAUTL, "db", "history", "jobs/1", data, "--by=bob").stderr)
+        self.assertNotIn("Kubernetes", run(STRATAUTL, "db", "history", "jobs/1", data, "--made-by=bob").stderr)
 
     def test_a_member_of_a_cluster_is_refused(self):
         member = self.enterContext(cluster.Cluster([STRATAD] * 2)).follower()

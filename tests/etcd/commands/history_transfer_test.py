@@ -81,15 +81,15 @@ class TransferTest(unittest.TestCase):
 
     def test_rules_and_a_purge(self) -> None:
         for seed in 3, 4:
-            self.check_round_trip(seed, {0: "keep set a/ --age 1y", 7: "compaction {} --physical",
-                                         8: "keep set b/ --age 1y", 15: "compaction {} --physical",
+            self.check_round_trip(seed, {0: "keep set --prefix a/ --age 1y", 7: "compaction {} --physical",
+                                         8: "keep set --prefix b/ --age 1y", 15: "compaction {} --physical",
                                          18: "purge a/1 b/1 b/2 -y"})
 
     def test_a_copy_has_the_rules_of_its_source_and_no_others(self) -> None:
         source = self.load(HEADER + "".join(f"{key},{i},{1700000000 + i},ann,\n"
                                             for i, key in enumerate(["conf/a", "conf/hits", "other", "secret"] * 3)))
-        for step in ("keep set conf/ --age forever", "keep set conf/hits --age 0 -y", "compact --rev 5",
-                     "purge secret -y"):
+        for step in ("keep set --prefix conf/ --age forever", "keep set --prefix conf/hits --age 0 -y",
+                     "compact --rev 5", "purge secret -y"):
             self.utl(source, *step.split())
         copy = self.load(self.export(source), says="^$")
         self.assertEqual(self.rules(copy), self.rules(source))
@@ -123,7 +123,7 @@ class TransferTest(unittest.TestCase):
 
     def test_a_rule_that_is_younger_than_a_compaction_begins_there(self) -> None:
         source = self.load(HEADER + "".join(f"a,{i},{1700000000 + i},ann,\n" for i in range(4)))
-        for step in "compact --rev 4", "keep set a --age forever":
+        for step in "compact --rev 4", "keep set --prefix a --age forever":
             self.utl(source, *step.split())
         copy = self.load(self.export(source))
         self.assertEqual(self.rules(copy), self.rules(source))
@@ -135,7 +135,8 @@ class TransferTest(unittest.TestCase):
             ("a", 100, 2, ""), ("b", 50, 2, ""), ("c", 1, 2, ""), ("a", 70, 3, "bob"), ("b", 80, 3, "bob"),
             ("c", 2, 4, "cy"), ("d", 1, 5, "di"), ("e", 1, 6, ""), ("e", 2, 7, "")))
         for steps, refused in ((["purge b -y"], "bob"), (["del b", "purge b -y"], "bob"), (["purge c -y"], "cy"),
-                               (["keep set a --age 1y", "keep set d --age 1y", "compact --rev 7"], "bob cy")):
+                               (["keep set --prefix a --age 1y", "keep set --prefix d --age 1y", "compact --rev 7"],
+                                "bob cy")):
             source = self.load(table)
             for step in steps:
                 done = run(STRATAUTL, "db", *step.split(), "--data-dir", source)

@@ -69,7 +69,7 @@ class Case(unittest.TestCase):
 
     def write_story(self, compact: bool = True) -> None:
         """Revisions 2 to 7. `then` is the time of revision 4."""
-        self.ctl("keep set conf/ --age 1y")
+        self.ctl("keep set --prefix conf/ --age 1y")
         for key, value in (("conf/a", "old"), ("conf/b", "gone"), ("count", "1")):
             self.member.put(key, value)
         self.then = f"@{time.time():.6f}"
@@ -80,7 +80,7 @@ class Case(unittest.TestCase):
             self.compact()
 
     def check_story(self) -> None:
-        self.assertEqual(self.log("conf/ --prefix --until 7"), STORY)
+        self.assertEqual(self.log("--prefix conf/ --until 7"), STORY)
         self.assertEqual(self.ctl(f"get conf/ --prefix --at {self.then}"), "conf/a\nold\nconf/b\ngone\n")
 
     def leak(self) -> None:
@@ -89,7 +89,7 @@ class Case(unittest.TestCase):
 
     def check_purged(self) -> None:
         self.assertEqual([each["after"]["value"] for each in self.objects("history conf/token -p")], ["rotated"])
-        self.assertEqual(self.log("conf/ --prefix --until 7"), STORY)
+        self.assertEqual(self.log("--prefix conf/ --until 7"), STORY)
 
 
 class PartlyKnown(Case):
@@ -107,30 +107,30 @@ class PartlyKnown(Case):
         self.member.put("other", "1")
         self.compact()
         self.ctl("del color --by bob")
-        self.assertEqual(self.log("color --by ann"), [(2, "added", "color")])
-        self.assertEqual(self.log("color --by bob"), [(4, "deleted", "color")])
-        self.assertIn("Did you mean --made-by bob?", self.ctl("history color --author bob"))
+        self.assertEqual(self.log("color --made-by ann"), [(2, "added", "color")])
+        self.assertEqual(self.log("color --made-by bob"), [(4, "deleted", "color")])
+        self.assertIn("Did you mean --made-by bob?", self.ctl("history color --made-by-user bob"))
         self.assertEqual(self.ctl("get color --at 2"), "color\nblue\n")
-        self.assertIn("-blue", self.ctl("diff color --from 2"))
-        self.ctl("undo --exact color --to-revision 2 --yes")
+        self.assertIn("-blue", self.ctl("diff color --since 2"))
+        self.ctl("undo --exact color --to 2 --yes")
         self.assertEqual(self.ctl("get color"), "color\nblue\n")
         self.member.stop()
         store = f"--data-dir {self.member.data_dir}"
         self.utl(f"db put color red --by cy {store}")
         self.utl(f"db del color --by cy {store}")
-        self.assertRegex(self.utl(f"db history color --by cy {store}"), "^7 .*deleted.*\n6 .*changed")
-        self.assertIn("Restored 1 key", self.utl(f"db undo --exact color --to-revision 2 --yes {store}"))
+        self.assertRegex(self.utl(f"db history color --made-by cy {store}"), "^7 .*deleted.*\n6 .*changed")
+        self.assertIn("Restored 1 key", self.utl(f"db undo --exact color --to 2 --yes {store}"))
 
     def test_a_kept_range_beyond_the_memory_for_clients_is_refused(self) -> None:
         self.serve("--unsafe-no-fsync", f"--grpc-memory-bytes={16 << 20}")
-        self.ctl("keep set a/ --age 1y")
+        self.ctl("keep set --prefix a/ --age 1y")
         for number in range(20):
             self.ctl(f"put a/{number}", answer="x" * 1_000_000)
         self.ctl("del a/ --prefix")
         self.compact()
         self.assertIn("response is too large", self.ctl("get a/ --prefix --at 21", 1))
         self.assertEqual(self.ctl("get a/ --prefix --at 21 --keys-only").count("a/"), 20)
-        self.assertEqual(len(self.objects("history a/ --prefix -p")), 40)
+        self.assertEqual(len(self.objects("history --prefix a/ -p")), 40)
 
     def test_textconv_gets_a_private_file_that_not_even_a_kill_leaves(self) -> None:
         self.serve()
@@ -148,36 +148,37 @@ class Rules(Case):
         self.write_story()
         self.assertRegex(self.ctl("keep list"), r"\nconf/ +365d +\d+ B +1.1 GB +2 +20.* \(revision 1\) +ok\n$")
         before = self.rules()
-        for line, loss in (("set conf/ --age 1d", "replaced or deleted more than 1d ago"),
-                           ("set conf/ --age 2y --max-bytes 1MB", "the oldest versions beyond 1.0 MB"),
-                           ("set conf/a --age 0", '"conf/a", this discards all kept versions'),
-                           ("remove conf/", "now has 2 versions")):
+        for line, loss in (("set --prefix conf/ --age 1d", "replaced or deleted more than 1d ago"),
+                           ("set --prefix conf/ --age 2y --max-bytes 1MB", "the oldest versions beyond 1.0 MB"),
+                           ("set --prefix conf/a --age 0", '"conf/a", this discards all kept versions'),
+                           ("remove --prefix conf/", "now has 2 versions")):
             self.assertIn(loss, self.ctl("keep " + line, status=5, answer="n\n"))
-        self.assertIn("pass --yes", self.ctl("keep remove conf/", status=5))
+        self.assertIn("pass --yes", self.ctl("keep remove --prefix conf/", status=5))
         self.assertEqual(self.rules(), before)
-        self.ctl("keep set conf/ --age forever")
+        self.ctl("keep set --prefix conf/ --age forever")
         self.assertIsNone(self.rules()["conf/"]["age_seconds"])
         self.check_story()
-        self.ctl("keep set conf/a --age 0", answer="y\n")
-        self.assertEqual(self.log("conf/ --prefix"), [STORY[0], STORY[2]])
-        self.assertIn('will follow the rule for "conf/"', self.ctl("keep remove conf/a --yes"))
-        self.ctl("keep remove conf/ --yes")
-        self.assertEqual((self.rules(), self.log("conf/ --prefix")), ({}, []))
+        self.ctl("keep set --prefix conf/a --age 0", answer="y\n")
+        self.assertEqual(self.log("--prefix conf/"), [STORY[0], STORY[2]])
+        self.assertIn('will follow the rule for "conf/"', self.ctl("keep remove --prefix conf/a --yes"))
+        self.ctl("keep remove --prefix conf/ --yes")
+        self.assertEqual((self.rules(), self.log("--prefix conf/")), ({}, []))
 
     def test_it_says_how_much_goes_and_a_wider_rule_loses_nothing(self) -> None:
         self.serve()
         self.write_story()
-        for line, amount in (("set conf/a --age 0", "(now 1 version)"), ("set conf/ --age 1d", "(now 0 versions)"),
-                             ("set conf/ --age 1ms", "(now 2 versions)"),
-                             ("set conf/ --age 1y --max-bytes 10", "(now up to about")):
+        for line, amount in (("set --prefix conf/a --age 0", "(now 1 version)"),
+                             ("set --prefix conf/ --age 1d", "(now 0 versions)"),
+                             ("set --prefix conf/ --age 1ms", "(now 2 versions)"),
+                             ("set --prefix conf/ --age 1y --max-bytes 10", "(now up to about")):
             self.assertIn(amount, self.ctl("keep " + line, status=5))
         self.ctl("keep set --all --age 2y")
-        self.assertNotIn("discards", self.ctl("keep remove conf/ --yes"))
+        self.assertNotIn("discards", self.ctl("keep remove --prefix conf/ --yes"))
         self.check_story()
 
     def test_usage_shows_what_fills_a_rule(self) -> None:
         self.serve()
-        self.ctl("keep set app/ --age 1y --max-bytes 1MB")
+        self.ctl("keep set --prefix app/ --age 1y --max-bytes 1MB")
         for seed in range(42):
             self.member.put("app/logs/last" if seed < 31 else "app/conf", random.Random(seed).randbytes(10_500))
         self.compact()
@@ -187,7 +188,7 @@ class Rules(Case):
     def test_the_oldest_version_can_be_read_by_its_time(self) -> None:
         self.serve()
         self.write_story()
-        self.ctl("keep remove conf/ -y")
+        self.ctl("keep remove --prefix conf/ -y")
         self.member.put("steady", "v")
         then = f"@{time.time():.6f}"
         self.member.put("count", "3")
@@ -197,14 +198,15 @@ class Rules(Case):
 
     def test_bad_arguments(self) -> None:
         self.serve()
-        for line, status, error in (("keep set a", 1, '"age" not set'), ("keep set a --age 6M", 1, "ambiguous"),
-                                    ("keep set a --age 30", 1, "expected an age"),
-                                    ("keep set '' --age 1d", 128, "--all selects"),
-                                    ("keep set a --kubernetes --age 1d", 128, "name one prefix"),
-                                    ("keep set a --etcd-prefix /k --age 1d", 128, "needs --kubernetes"),
-                                    ("keep remove a", 1, "there is no rule"),
+        for line, status, error in (("keep set --prefix a", 1, '"age" not set'),
+                                    ("keep set --prefix a --age 6M", 1, "ambiguous"),
+                                    ("keep set --prefix a --age 30", 1, "expected an age"),
+                                    ("keep set --prefix '' --age 1d", 128, "--all selects"),
+                                    ("keep set --prefix a --kubernetes --age 1d", 128, "name one prefix"),
+                                    ("keep set --prefix a --etcd-prefix /k --age 1d", 128, "needs --kubernetes"),
+                                    ("keep remove --prefix a", 1, "there is no rule"),
                                     ("purge '' --prefix --yes", 128, "not empty"), ("purge a ''", 128, "not empty"),
-                                    ("keep set a --age 0 --max-bytes 1MB", 128, "no budget"),
+                                    ("keep set --prefix a --age 0 --max-bytes 1MB", 128, "no budget"),
                                     ("history --contains ''", 1, "is empty"),
                                     ("history --contains-file /", 1, "Is a directory")):
             self.assertIn(error, self.ctl(line, status))
@@ -221,11 +223,11 @@ class Rules(Case):
     def test_the_preset_over_that_of_1_2_discards_nothing(self) -> None:
         self.serve()
         for kind in "events", "leases", "masterleases", "peerserverleases":
-            self.ctl(f"keep set /registry/{kind}/ --age 0")
-        self.ctl("keep set /registry/ --age 30d --max-bytes 1MB")
+            self.ctl(f"keep set --prefix /registry/{kind}/ --age 0")
+        self.ctl("keep set --prefix /registry/ --age 30d --max-bytes 1MB")
         own = {"/registry/secrets/": 30, "/registry/events/": 1, "/registry/services/": 90, "/registry/jobs/": 0}
         for prefix, days in own.items():
-            self.ctl(f"keep set {prefix} --age {days}d -y")
+            self.ctl(f"keep set --prefix {prefix} --age {days}d -y")
         for seed in range(30):
             self.member.put("/registry/minions/a", random.Random(seed).randbytes(20_000))
         self.compact()
@@ -243,7 +245,7 @@ class Rules(Case):
         self.serve()
         self.ctl("keep set --kubernetes --age 1d")
         share = self.rules()["/registry/pods/"]["max_bytes"]
-        self.ctl("keep set /registry/pods/ --age 2d")
+        self.ctl("keep set --prefix /registry/pods/ --age 2d")
         self.assertIn('Your rule for "/registry/pods/" stays', self.ctl("keep set --kubernetes --age 1d"))
         pods = self.rules()["/registry/pods/"]
         self.assertEqual((pods["age_seconds"], pods["max_bytes"]), (2 * 86400, share + 1))
@@ -282,7 +284,7 @@ class Rules(Case):
     def test_the_audit_log_has_rules_and_purges_but_no_reads(self) -> None:
         path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "audit.log"
         self.serve(f"--audit-log={path}")
-        for line in ("keep set conf/ --age 1s", f"put {SECRET} v", f"history {SECRET}", f"purge {SECRET} -y"):
+        for line in ("keep set --prefix conf/ --age 1s", f"put {SECRET} v", f"history {SECRET}", f"purge {SECRET} -y"):
             self.ctl(line)
         self.member.stop()
         self.assertRegex(path.read_text(), 'SetRule.*"prefix":"conf/","age_nanos":1000000000.*\n.*Keep.Purge')
@@ -294,12 +296,13 @@ class Rules(Case):
         for line in ("user add root:pw", "user grant-role root root", "user add ann:pw", "role add a",
                      "role grant-permission a readwrite conf/a", "user grant-role ann a", "auth enable"):
             self.ctl(line)
-        for line in ("keep list", "keep set conf/a --age 2y", "keep remove conf/ -y", "purge conf/a -y",
-                     "get conf/b --at 4", "get conf/a conf/c --at 4", "history conf/b", "diff conf/b --from 4"):
+        for line in ("keep list", "keep set --prefix conf/a --age 2y", "keep remove --prefix conf/ -y",
+                     "purge conf/a -y",
+                     "get conf/b --at 4", "get conf/a conf/c --at 4", "history conf/b", "diff conf/b --since 4"):
             self.assertIn("permission denied", self.ctl("--user ann:pw " + line, 1))
         self.assertIn("pass --user", self.ctl("keep list", 1))
         self.assertEqual(self.ctl("--user ann:pw get conf/a --at 4"), "conf/a\nold\n")
-        self.assertIn("Restored 1 key", self.ctl("--user ann:pw undo --exact conf/a --to-revision 4 -y"))
+        self.assertIn("Restored 1 key", self.ctl("--user ann:pw undo --exact conf/a --to 4 -y"))
         for line in ("put count 3", "put other 1", "compaction --physical 10", "purge conf/b -y"):
             self.ctl("--user root:pw " + line)
         self.assertRegex(self.ctl("--user ann:pw history conf/a"), "^8  20.* ann +changed  conf/a\n5 ")
@@ -318,14 +321,14 @@ class Reads(Case):
         self.assertEqual(self.ctl("get conf/a --at 4 --stream"), "conf/a\nold\n")
         rest = 'the history of the keys from "conf0" begins at revision 7'
         self.assertIn(rest, self.ctl("history"))
-        self.assertRegex(self.ctl("diff --from 4 --keys-only"), f"^changed  conf/a\ndeleted  conf/b\n.*\nNote: {rest}")
+        self.assertRegex(self.ctl("diff --since 4 --keys-only"), f"^changed  conf/a\ndeleted  conf/b\n.*\nNote: {rest}")
         self.assertIn(rest, self.ctl("get conf/ --from-key --at 4", 1))
-        for line in ("get count --at 4", "get conf/a --rev 4", "diff count --from 4",
-                     "undo --exact count --to-revision 4 -y"):
+        for line in ("get count --at 4", "get conf/a --rev 4", "diff count --since 4",
+                     "undo --exact count --to 4 -y"):
             self.assertIn("has been compacted", self.ctl(line, 1))
 
         self.ctl("undo --exact conf/b --before-deletion -y")
-        (report,) = self.objects(f"undo --all --to-time {self.then} -y --plan {self.member.root}/plan", 7)
+        (report,) = self.objects(f"undo --all --to {self.then} -y --plan {self.member.root}/plan", 7)
         self.ctl(f"undo --resume {self.member.root}/plan", 7)
         self.assertCountEqual(listed(report), [("change", "conf/a"), ("unknown", r"\x00"), ("unknown", "conf0")])
         self.assertEqual(Store(self.member).values(), {"conf/a": "old", "conf/b": "gone", "count": "2"})
@@ -348,13 +351,13 @@ class Reads(Case):
         first.stop()
         archive = self.enterContext(harness.Destination())
         harness.wait_archived(self.serve(*archive.flags(), data_dir=first.data_dir))
-        self.ctl("keep remove conf/ -y")
+        self.ctl("keep remove --prefix conf/ -y")
         undo = f"undo --archive {archive.url} --dry-run "
-        for point in ("--to-revision 4", f"--to-time {self.then}"):
+        for point in ("--to 4", f"--to {self.then}"):
             (report,) = self.objects(f"{undo} --prefix conf/ --exact count {point}")
             self.assertCountEqual(listed(report), [("change", "conf/a"), ("create", "conf/b"), ("unknown", "count")])
         self.assertIn("create  conf/b", self.ctl(undo + "--exact conf/b --before-deletion"))
-        self.assertIn("in the archive, the history of", self.ctl(undo + "--exact count --to-revision 4", 1))
+        self.assertIn("in the archive, the history of", self.ctl(undo + "--exact count --to 4", 1))
 
     def test_a_directory(self) -> None:
         directory = self.serve().data_dir
@@ -367,7 +370,7 @@ class Reads(Case):
         self.assertRegex(self.utl("db history conf/a" + where), r"VALUE\n2.0 .* old\n5.0 .* new\n$")
         self.assertEqual(self.utl(f"db get conf/a --at {self.then}" + where), "conf/a\nold\n")
         self.assertIn("-old\n+new\n", self.utl("db history -p" + where))
-        self.assertIn("-gone\n", self.utl("db diff --from 4" + where))
+        self.assertIn("-gone\n", self.utl("db diff --since 4" + where))
         self.utl("db check" + where)
         rows = [json.loads(line) for line in self.utl("db dump --bucket strataKept -w json" + where).splitlines()]
         self.assertIn('"conf/" for 8760h', rows[0]["meaning"])
@@ -394,9 +397,9 @@ class Purge(Case):
         self.assertRegex(self.ctl("purge conf/token", answer="y\n"), "(?s)from all members.*replacing the log")
         self.check_purged()
         self.assertIn("its past was purged", self.ctl("get conf/token --at 8", 1))
-        self.assertRegex(self.ctl("diff conf/ --prefix --from 4 --keys-only"), "conf/b\nNote: .*conf/token.*purged\n$")
+        self.assertRegex(self.ctl("diff --prefix conf/ --since 4 --keys-only"), "conf/b\nNote: .*conf/token.*purged\n$")
         for keys in ("--prefix conf/", "--exact conf/token"):
-            self.assertRegex(self.ctl(f"undo {keys} --to-revision 4 -y", 7), "skip +conf/token .*purged")
+            self.assertRegex(self.ctl(f"undo {keys} --to 4 -y", 7), "skip +conf/token .*purged")
         self.assertEqual(self.ctl("get conf/ --prefix --print-value-only"), "old\ngone\nrotated\n")
         self.member.stop()
         self.assertFalse(has_secret(self.member))
@@ -465,13 +468,13 @@ class Purge(Case):
         directory = self.serve().data_dir
         self.leak()
         self.member.stop()
-        self.utl(f"db keep set conf/ --age 1y {directory}")
+        self.utl(f"db keep set --prefix conf/ --age 1y {directory}")
         self.assertRegex(self.utl(f"db keep list {directory}"), "conf/ +365d")
         self.utl(f"db purge conf/token {directory}", 5)
         self.assertIn("Removed 1 version", self.utl(f"db purge conf/token other -y --data-dir {directory}"))
         self.assertFalse(has_secret(self.member))
         self.assertNotIn("1970", self.utl(f"db keep list {directory}"))
-        self.utl(f"db keep remove conf/ -y {directory}")
+        self.utl(f"db keep remove --prefix conf/ -y {directory}")
         self.assertEqual(self.utl(f"db keep list -w json {directory}"), "[]\n")
 
     def test_a_second_purge_does_not_wait_for_the_batch_interval(self) -> None:
@@ -492,7 +495,7 @@ class Purge(Case):
         for line in ("put a 1", f"put user/{SECRET} v", "put a 2", "del user/ --prefix", "purge user/ --prefix -y"):
             self.ctl(line)
         self.assertEqual(self.log("--until 5"), [(4, "changed", "a"), (2, "added", "a")])
-        self.ctl("undo --all --to-revision 3 -y")
+        self.ctl("undo --all --to 3 -y")
         self.assertEqual(Store(self.member).values(), {"a": "1"})
         self.member.stop()
         self.assertFalse(has_secret(self.member))
@@ -549,27 +552,27 @@ class Copies(Case):
                 self.utl(f"db check --data-dir {primary.root}/{number}")
                 self.serve(data_dir=primary.root / str(number))
                 self.check_story()
-                self.assertEqual(self.log("conf/ --prefix --since 1h"), STORY)
+                self.assertEqual(self.log("--prefix conf/ --since 1h"), STORY)
                 self.ctl("get count --at 6")
         self.serve(f"--standby-of={archive.url}")
         self.ctl("standby promote")
         self.ctl("get count --at 6")
         self.check_story()
-        self.assertIn("Restored 2 keys", self.ctl(f"undo --prefix conf/ --to-time {self.then} -y"))
+        self.assertIn("Restored 2 keys", self.ctl(f"undo --prefix conf/ --to {self.then} -y"))
 
 
 class WithEtcd(Case):
     def test_refused_while_etcd_is_a_member(self) -> None:
         ours, etcd = self.enterContext(cluster.Cluster([STRATAD, server.ETCD_3_5], level="3.5")).members
         for self.member, error in ((etcd, "it is etcd"), (ours, "ignores rules and purges")):
-            for line in ("keep set conf/ --age 1y", "purge a -y"):
+            for line in ("keep set --prefix conf/ --age 1y", "purge a -y"):
                 self.assertIn(error, self.ctl(line, 1))
         self.assertEqual(self.rules(), {})
 
     def test_a_member_that_was_etcd_adopts_the_rules(self) -> None:
         members = self.enterContext(cluster.Cluster([STRATAD, STRATAD, server.ETCD_3_5], level="3.5"))
         self.member, _, old = members.members
-        self.ctl("keep set conf/ --age 1y", 1)
+        self.ctl("keep set --prefix conf/ --age 1y", 1)
         old.stop()
         members.leader()
         self.write_story()
@@ -606,7 +609,7 @@ class WithEtcd(Case):
         self.compact()
         self.ctl("del color")
         self.assertEqual(self.ctl("get color --at 2"), "color\nblue\n")
-        self.assertIn("Restored 1 key", self.ctl("undo --exact color --to-revision 2 --yes"))
+        self.assertIn("Restored 1 key", self.ctl("undo --exact color --to 2 --yes"))
 
     def test_a_compaction_by_etcd_is_a_gap(self) -> None:
         directory = self.serve().data_dir
@@ -622,9 +625,9 @@ class WithEtcd(Case):
         self.assertEqual(harness.metrics(self.member)["strata_kept_rules_with_gap"], 1)
         self.assertEqual(self.ctl("get conf/a --at 4"), "conf/a\nold\n")
         self.assertEqual(self.log("conf/a"), [(9, "changed", "conf/a"), (2, "added", "conf/a")])
-        for line in ("diff conf/a --from 4", "undo --exact conf/a --to-revision 2 --dry-run -p"):
+        for line in ("diff conf/a --since 4", "undo --exact conf/a --to 2 --dry-run -p"):
             self.assertRegex(self.ctl(line), r"\n[-+]old\n")
-        for line in ("get conf/a --at 8", "diff conf/a --from 8", "undo --prefix conf/ --to-revision 4 -y"):
+        for line in ("get conf/a --at 8", "diff conf/a --since 8", "undo --prefix conf/ --to 4 -y"):
             self.assertIn("lost to a compaction by etcd", self.ctl(line, 1))
 
 

@@ -290,7 +290,7 @@ class KubernetesTest(KubernetesCase):
         self.write(ROLLOUT | {"configmaps/shop/a": new("ConfigMap", meta={"managedFields": [{"manager": "helm"}]})})
         for scope in "--namespace shop", "--kubernetes":
             for flags, count in ("", 2), ("--show-status", 4), ("-w plain", 4), ("pods", 1):
-                for command in "history", "diff --from 1 --keys-only":
+                for command in "history", "diff --since 1 --keys-only":
                     self.assertEqual(self.ctl(f"{command} {scope} {flags}").count("/shop/"), count, flags)
             for flags in "--manager helm", "--contains volumes":
                 self.assertEqual(self.ctl(f"history {scope} {flags}").count("/shop/"), 1, flags)
@@ -411,7 +411,7 @@ class KubernetesTest(KubernetesCase):
         relay = Relay(self.store.member, sys.maxsize)
         self.addCleanup(relay.close)
         self.endpoint = relay.endpoint
-        for command in "history", "diff --from 1":
+        for command in "history", "diff --since 1":
             self.assertIn("configmaps/shop/web", self.ctl(f"{command} --namespace shop"))
         self.assertIn(relay.copied, range(1, 100_000))
 

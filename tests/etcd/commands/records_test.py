@@ -143,7 +143,7 @@ class RecordsTest(unittest.TestCase):
     def test_its_own_outputs_are_read_or_refused(self) -> None:
         self.assertEqual(self.stored(lines({"key": "\\x00", "value": "\\N"})), {"\\x00": "\\N"})
         store = self.store
-        for command, error in (("history -p", "db export --history"), ("diff --from=1", "db export --history"),
+        for command, error in (("history -p", "db export --history"), ("diff --since=1", "db export --history"),
                                ("export --history", "pass --history"), ("keys", "base64"), ("get \\x00", "base64")):
             output = run(STRATAUTL, "db", *command.split(), "-w", "json", "--data-dir", store).stdout
             self.assertEqual(self.load(output.encode(), error=error)["written"], 0)

@@ -12,11 +12,10 @@ import sys
 import unittest
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
-sys.path[:0] = [str(HERE), str(HERE.parents[1] / "checks")]
+sys.path[:0] = [str(HERE)]
 
 from programs import STRATACTL, STRATAD, STRATAUTL, run, server
 
-import docs_check
 
 # What the user typed for the keys under conf/, and what the answer must have.
 KEY_SLIPS = {"conf/": "Did you mean --prefix conf/, for keys such as \"conf/color\"?",
@@ -104,19 +103,17 @@ class Case(unittest.TestCase):
         self.assertNotIn("--by", self.call("undo --all --to 2 --dry-run").stdout)
 
     def check_spellings(self) -> None:
-        for older, chosen in {"history conf/ --prefix --by ann": "history --prefix conf/ --made-by ann",
-                              "history --author ''": "history --made-by-user ''",
-                              "history --user ''": "history --made-by-user ''",
-                              "diff --from 2 --to 3": "diff --since 2 --until 3",
-                              "undo --all --to-revision 2 --dry-run": "undo --all --to 2 --dry-run",
-                              "undo --all --to-time 2020-01-01 --dry-run": "undo --all --to 2020-01-01 --dry-run",
-                              "keep set conf/ --age 1y": "keep set --prefix conf/ --age 1y"}.items():
-            self.assertTrue(self.call(chosen).stdout, chosen)
-            self.assertEqual(self.call(older).stdout, self.call(chosen).stdout)
+        for line, meant in {"history --by ann": "--made-by", "history --author ann": "--made-by-user",
+                            "revert --author ann": "--made-by-user", "diff --since 2 --to 3": "--until",
+                            "undo --all --to-revision 2": "--to", "undo --all --to-time 1h": "--to"}.items():
+            self.assertIn(f"Did you mean this?\n\t{meant}\n", self.call(line, 1).stderr)
+        self.assertIn("name a prefix with --prefix", self.call("keep set conf/ --age 1y", 128).stderr)
+        self.assertIn("only one prefix", self.call("history --prefix a --prefix b", 1).stderr)
+        self.assertEqual(self.call("history --prefix=conf/").stdout, self.call("history --prefix conf/").stdout)
+        self.call("keep set --prefix conf/ --age 1y")
         self.assertIn("keep set --age", self.call("keep conf/ --age 1y", 1).stderr)
         self.assertIn("--since", self.call("history --from 2", 1).stderr)
-        self.check_slips(["history {}", "ttl {}", "keep set {} --age 1y", "purge {}"],
-                         {"--prefix=conf/": "write --prefix conf/, with a space"})
+        self.check_slips(["purge {}"], {"--prefix=conf/": "write --prefix conf/, with a space"})
         self.assertIn('Every argument is a prefix: "user/42", "log/42/".',
                       self.call("purge user/42 --prefix log/42/", None).stderr)
         self.assertIn("Did you mean --prefix conf/?", self.call("keep remove --prefix conf -y", 1).stderr)
@@ -287,18 +284,6 @@ class Stratautl(Case):
             for line in "history", "diff --keys-only", "revert --dry-run":
                 listed = re.findall(r"(?:added|delete) +(2024\S+)$", self.call(f"{line} {span}").stdout, re.MULTILINE)
                 self.assertEqual(sorted(listed), expected, f"{line} {span}")
-
-
-class Help(unittest.TestCase):
-    def test_it_has_only_the_chosen_spelling(self) -> None:
-        shared = ["history", "diff", "ttl", "revert", "undo", "keep set", "keep remove", "purge", "get", "del"]
-        for program, command in [*((STRATACTL, each) for each in shared), (STRATAUTL, "archive restore"),
-                                 *((STRATAUTL, f"db {each}") for each in shared)]:
-            said = run(program, "help", *command.split()).stdout
-            self.assertIn("Usage:", said)
-            flags = re.findall(r"^  (?:-\w, )?(--[\w-]+)", said, re.MULTILINE)
-            uses = "".join(f"{command} {flag} x\n" for flag in flags)
-            self.assertEqual(docs_check.spelling_problems(command, said + uses), [])
 
 
 if __name__ == "__main__":

@@ -50,15 +50,15 @@ class FromArchive(UndoCase):
         store.call("lease/revoke", ID=lease)
         self.lose_history()
         arguments = "--prefix=/app/", "--archive", self.url, "--yes"
-        report = self.undo_json(*arguments, "--to-time", between)
+        report = self.undo_json(*arguments, "--to", between)
         self.assertEqual((report["to_revision"], report["warnings"]), (second, []))
         self.assertEqual(listed(report), [("lease_gone", "/app/leased"), ("change", "/app/a"), ("create", "/app/b"),
                                           ("delete", "/app/new")])
         self.assertEqual(store.values(), {"/app/a": "2", "/app/b": "1", "/app/same": "1", "later": "1"})
-        self.assertEqual(listed(self.undo_json(*arguments, "--to-revision", first))[1:], [("change", "/app/a")])
+        self.assertEqual(listed(self.undo_json(*arguments, "--to", first))[1:], [("change", "/app/a")])
         self.assertEqual(store.values()["/app/a"], "1")
-        self.fails("the earliest point", *arguments, "--to-time", "24 hours ago")
-        self.fails("does not reach that far", *arguments, "--to-revision", 1000)
+        self.fails("the earliest point", *arguments, "--to", "24 hours ago")
+        self.fails("does not reach that far", *arguments, "--to", 1000)
         self.assertEqual(os.listdir(self.temp), [])
 
     def test_a_deletion_is_found_behind_newer_bases_of_an_encrypted_archive(self):
@@ -89,7 +89,7 @@ class FromArchive(UndoCase):
     def test_the_archive_of_another_cluster_is_noticed(self):
         target = self.serve_archived().put_all({"/app/a": "archived", "/marker": "archived"})
         self.wait_for_archive()
-        arguments = "--prefix=/app/", "--archive", self.url, "--to-revision", target, "--yes"
+        arguments = "--prefix=/app/", "--archive", self.url, "--to", target, "--yes"
         self.serve("--initial-cluster-token=other").put("/app/a", "other")
         self.fails("belongs to cluster .*, but this is cluster .*--allow-foreign-archive", *arguments)
         # A cluster that is created again with the same flags has the same ID.
@@ -107,7 +107,7 @@ class FromArchive(UndoCase):
         self.wait_for_archive()
         member = self.endpoint
         self.endpoint = self.enterContext(StandIn(self.binary, "grpc-proxy", member, ["--namespace=tenant/"])).endpoint
-        selection = "--prefix=app/", "--to-revision", target
+        selection = "--prefix=app/", "--to", target
         self.fails("differ in key .*namespace", *selection, "--archive", self.url, "--yes")
         store.delete("tenant/app/a")
         self.fails("is a proxy", *selection, "--archive", self.url, "--yes")
@@ -120,7 +120,7 @@ class FromArchive(UndoCase):
         self.serve_archived().put("/app/a", "first")
         first = self.store, self.endpoint
         self.wait_for_archive()
-        arguments = "--prefix=/app/", "--archive", self.url, "--to-revision", 2, "--yes"
+        arguments = "--prefix=/app/", "--archive", self.url, "--to", 2, "--yes"
         timeline = self.undo_json(*arguments)["archive"].split()[1]
         second = self.serve(*self.destination.flags("20ms"), "--initial-cluster-token=other",
                             "--archive-bootstrap=ignore")
@@ -145,7 +145,7 @@ class FromArchive(UndoCase):
                        f"--initial-advertise-peer-urls={server.ADVERTISED_PEER}")
         self.assertEqual(restored.returncode, 0, restored.stderr)
         self.serve_archived(f"--data-dir={self.root}/data")
-        self.undo("--prefix=/app/", "--archive", self.url, "--to-revision", target, "--yes")
+        self.undo("--prefix=/app/", "--archive", self.url, "--to", target, "--yes")
         self.assertEqual(self.store.values(), {"/app/a": "old"})
 
     def test_a_stale_or_damaged_archive_is_reported(self):
@@ -156,11 +156,11 @@ class FromArchive(UndoCase):
         self.store.member.stop()
         self.serve(f"--data-dir={self.store.member.data_dir}", "--archive-bootstrap=ignore").delete("/app/a")
         self.fails(f"between revision {target + 1} .* and the cluster's revision {target + 2}", "--prefix=/app/",
-                   "--archive", self.url, "--to-time=now", "--yes")
+                   "--archive", self.url, "--to=now", "--yes")
         for segment in self.folder.glob("**/log/**/*"):
             if segment.is_file():
                 segment.write_bytes(segment.read_bytes()[:-1])
-        self.fails("/log/", "--prefix=/app/", "--archive", self.url, "--to-revision", target, "--yes")
+        self.fails("/log/", "--prefix=/app/", "--archive", self.url, "--to", target, "--yes")
         self.assertEqual(os.listdir(self.temp), [])
 
 

@@ -63,7 +63,7 @@ class UndoModelTest(UndoCase):
                     expected[key] = past[key]
                 elif not keep_new:
                     expected.pop(key, None)
-            report = self.undo_json("--prefix", prefix, "--to-revision", target, "--yes", *["--keep-new"] * keep_new,
+            report = self.undo_json("--prefix", prefix, "--to", target, "--yes", *["--keep-new"] * keep_new,
                                     status=7 if left else 0)
             self.assertCountEqual(left, [key for _, key in listed(report, "not_written")])
             statuses.add(bool(left))
@@ -76,14 +76,14 @@ class UndoModelTest(UndoCase):
         target = self.write({key: ("old", "short ttl") for key in "ab"})
         late = time.time() + SHORT_S + 0.1
         self.write({"a": ("new", "plain")})
-        self.undo_json("--exact", "a", "--to-revision", target, "--dry-run", "--plan", plan)
+        self.undo_json("--exact", "a", "--to", target, "--dry-run", "--plan", plan)
         store.member.stop()
         cluster.wait("the deadlines", lambda: time.time() > late)
         store.member.start()
         self.write({"b": ("new", "plain")})
 
         self.undo_json("--resume", plan, "--yes", status=7)
-        self.undo_json("--exact", "b", "--to-time", f"@{late:.3f}", "--yes")
+        self.undo_json("--exact", "b", "--to", f"@{late:.3f}", "--yes")
         self.assertEqual({"a": ("new", "plain")}, self.versions())
 
 

@@ -25,7 +25,7 @@ class AnyServer:
         """Returns the arguments that bring KEYS back."""
         revision = self.serve(*flags).put_all(KEYS, batch=4)
         self.store.delete_all()
-        return "--prefix", "/app/", "--to-revision", revision
+        return "--prefix", "/app/", "--to", revision
 
     def hold_response(self, transactions, *arguments):
         """An undo whose last transaction is applied, though it does not know."""
@@ -48,7 +48,7 @@ class AnyServer:
         store.delete("/b,c/x")
         now = store.put_all({"/a/changed": "new", "/a/same": "3", "/a/new": "5", "/other": "later"})
         before = store.values()
-        out, err = self.undo("--prefix", "/b,c/", "--prefix", "/a/", "--prefix", "/a/c", "--to-revision", target,
+        out, err = self.undo("--prefix", "/b,c/", "--prefix", "/a/", "--prefix", "/a/c", "--to", target,
                              answer="y\n")
         selection = "--prefix /b,c/ --prefix /a/ --prefix /a/c"
         self.assertEqual(out.splitlines(), [
@@ -70,7 +70,7 @@ class AnyServer:
         for key in "aef":
             store.delete(key)
         store.put_all({"b": "new", "c": "new", "d": "new"})
-        process = self.until_prompt("--all", "--to-revision", target, "--plan", self.temp / "saved")
+        process = self.until_prompt("--all", "--to", target, "--plan", self.temp / "saved")
         store.put_all({"a": "theirs", "b": "theirs", "c": "theirs", "e": "old"})
         store.delete("d")
         out, err = self.finish(process, "yes\n", status=7)
@@ -125,7 +125,7 @@ class AnyServer:
         target = store.put("plain", "1")
         store.delete_all()
         store.call("lease/revoke", ID=leases["gone"])
-        process = self.until_prompt("--all", "--to-revision", target)
+        process = self.until_prompt("--all", "--to", target)
         store.call("lease/revoke", ID=leases["going"])
         out, _ = self.finish(process, "y\n")
         self.assertIn(f"  skip    gone (lease {int(leases['gone']):016x} is gone)\n", out)
@@ -141,7 +141,7 @@ class AnyServer:
         huge = "/app/" + "h" * 12000
         target = store.put(huge, "x")
         store.delete_all()
-        report = self.undo_json("--all", "--to-revision", target, "--yes", status=7)
+        report = self.undo_json("--all", "--to", target, "--yes", status=7)
         self.assertEqual(listed(report, "not_written"), [("too_large", huge)])
         self.assertEqual(store.values() | {huge: "x"}, store.values(target))
 
@@ -171,7 +171,7 @@ class AnyServer:
         self.serve().put("/marker", "1")
         target = self.store.put("/app/secret", "1")
         self.store.delete("/app/secret")
-        self.undo("--prefix=/app/", "--to-revision", target, "--dry-run", "--plan", plan)
+        self.undo("--prefix=/app/", "--to", target, "--dry-run", "--plan", plan)
         own = self.store, self.endpoint
         # The other cluster's keys are all newer than the plan, or one is older.
         for old_key in ("gone", "/marker"):
@@ -197,7 +197,7 @@ class AnyServer:
         for generation in ("first", "second"):
             store.put_all({NAMESPACE: protobuf_object("ns", "")} | {pod: protobuf_object(generation) for pod in pods})
             began = delete_namespace(store, *pods)
-        report = self.undo_json("--namespace", "shop", "--to-revision", began + 2, "--dry-run")
+        report = self.undo_json("--namespace", "shop", "--to", began + 2, "--dry-run")
         self.assertRegex(report["warnings"][0], f"already terminating.* pass --to {began - 1} ")
         self.fails("history has no deletion", "--namespace", "other", "--before-deletion")
         report = self.undo_json("--namespace", "shop", "--before-deletion", "--yes")
@@ -234,7 +234,7 @@ class OnStrata(AnyServer, UndoCase):
         store = self.serve()
         target = store.put("old", "1")
         store.put_all({"old": "2", "new": "2"})
-        report = self.undo_json("--all", "--to-revision", target, "--keep-new", "--yes")
+        report = self.undo_json("--all", "--to", target, "--keep-new", "--yes")
         self.assertEqual(listed(report), [("keep", "new"), ("change", "old")])
         self.assertEqual(store.values(), {"old": "1", "new": "2"})
 
@@ -242,7 +242,7 @@ class OnStrata(AnyServer, UndoCase):
         store = self.serve()
         target = store.put_all({"a": "1", "a2": "1"})
         store.delete_all()
-        report = self.undo_json("--exact", "a", "--to-revision", target, "--yes")
+        report = self.undo_json("--exact", "a", "--to", target, "--yes")
         self.assertEqual(listed(report), [("create", "a")])
         self.assertEqual(store.values(), {"a": "1"})
 
@@ -251,9 +251,9 @@ class OnStrata(AnyServer, UndoCase):
         key = prefix.encode() + b"\xff"
         target = self.serve().put(key, b"\0\xff")
         self.store.delete_all()
-        report = self.undo_json("--prefix", prefix, "--to-revision", target, "--dry-run")
+        report = self.undo_json("--prefix", prefix, "--to", target, "--dry-run")
         self.assertEqual(base64.b64decode(report["changes"][0]["key"]), key)
-        out, _ = self.undo("--prefix", prefix, "--to-revision", target, "--yes")
+        out, _ = self.undo("--prefix", prefix, "--to", target, "--yes")
         self.assertIn("  create  it's\\x1b[2J\\x0a$(false) \\x5c\\xff\n", out)
         self.assertNotIn("\x1b", out)
         self.assertEqual(self.store.values(), self.store.values(target))
@@ -264,26 +264,26 @@ class OnStrata(AnyServer, UndoCase):
     def test_mistakes_in_the_arguments(self):
         self.serve().put("a", "1")
         for pattern, status, *arguments in [
-                ("needs a key, --prefix or --all", 128, "--to-revision=1"),
+                ("needs a key, --prefix or --all", 128, "--to=1"),
                 ("needs one point", 128, "--all"),
-                ("remove --all", 128, "--all", "--namespace=a", "--to-revision=1", "--yes"),
-                ("remove --all", 128, "--all", "--prefix=b", "--to-revision=1", "--yes"),
-                ("needs one point", 128, "--namespace=a", "--to-revision=1", "--before-deletion"),
-                ("must be positive", 128, "--all", "--to-revision=0"),
-                ("--all selects all keys", 1, "--prefix=", "--to-revision=1"),
-                ("not a valid namespace name", 1, "--namespace=a/b", "--to-revision=1"),
+                ("remove --all", 128, "--all", "--namespace=a", "--to=1", "--yes"),
+                ("remove --all", 128, "--all", "--prefix=b", "--to=1", "--yes"),
+                ("needs one point", 128, "--namespace=a", "--to=1", "--before-deletion"),
+                ("the first revision is 1", 1, "--all", "--to=0"),
+                ("--all selects all keys", 1, "--prefix=", "--to=1"),
+                ("not a valid namespace name", 1, "--namespace=a/b", "--to=1"),
                 ("only one namespace", 128, "--namespace=a", "--namespace=b", "--before-deletion"),
-                ("is not a valid time", 1, "--all", "--to-time=soon"),
-                ("--timeline needs the URL", 128, "--all", "--to-revision=1", "--timeline=ab"),
+                ("is not a valid time", 1, "--all", "--to=soon"),
+                ("--timeline needs the URL", 128, "--all", "--to=1", "--timeline=ab"),
                 ("--before-deletion needs --namespace", 128, "--all", "--before-deletion"),
-                ("select keys with --prefix /app/", 128, "/app/", "--prefix", "--to-revision=1"),
-                ("needs --yes or --dry-run", 128, "--all", "--to-revision=1", "-w", "json"),
-                ("prints only", 4, "--all", "--to-revision=1", "-w", "table"),
+                ("select keys with --prefix /app/", 128, "/app/", "--prefix", "--to=1"),
+                ("needs --yes or --dry-run", 128, "--all", "--to=1", "-w", "json"),
+                ("prints only", 4, "--all", "--to=1", "-w", "table"),
                 ("does not take --all", 128, "--all", "--resume=plan"),
-                ("pass --temp-dir", 1, "--all", "--to-revision=1", f"--temp-dir={self.temp}/missing"),
-                ("revision 9 is in the future: the cluster is at revision 2", 1, "--all", "--to-revision=9"),
-                ("no key matches --prefix b", 1, "--prefix=b", "--to-revision=1"),
-                ("namespace b did not exist at revision 1", 0, "--namespace=b", "--to-revision=1")]:
+                ("pass --temp-dir", 1, "--all", "--to=1", f"--temp-dir={self.temp}/missing"),
+                ("revision 9 is in the future: the cluster is at revision 2", 1, "--all", "--to=9"),
+                ("no key matches --prefix b", 1, "--prefix=b", "--to=1"),
+                ("namespace b did not exist at revision 1", 0, "--namespace=b", "--to=1")]:
             with self.subTest(pattern):
                 self.fails(pattern, *arguments, status=status)
 
@@ -367,9 +367,9 @@ class OnStrata(AnyServer, UndoCase):
         store.put("/custom/leases/specs/new", ENCRYPTED)
         for root, flags, more in (("registry", [], []),
                                   ("custom", ["--etcd-prefix=custom"], [("delete", "/custom/leases/specs/new")])):
-            report = self.undo_json("--namespace=specs", "--raw", *flags, "--to-revision", target, "--dry-run")
+            report = self.undo_json("--namespace=specs", "--raw", *flags, "--to", target, "--dry-run")
             self.assertCountEqual(listed(report), [("create", f"/{root}/{key}") for key in own] + more)
-        report = self.undo_json("--namespace=specs", "--prefix=/registry/minions/", "--to-revision", target, "--yes",
+        report = self.undo_json("--namespace=specs", "--prefix=/registry/minions/", "--to", target, "--yes",
                                 "--raw")
         self.assertEqual(report["written"], len(own) + 1)
 
@@ -378,7 +378,7 @@ class OnStrata(AnyServer, UndoCase):
         store = self.serve("--max-txn-ops=1")
         target = store.put_all({"/registry/" + key: value for key, value in objects.items()}, batch=1)
         store.delete_all()
-        self.undo("--namespace=shop", "--to-revision", target, "--yes", "--raw")
+        self.undo("--namespace=shop", "--to", target, "--yes", "--raw")
         self.assertEqual(store.values(), store.values(target))
         records = store.records()
         return sorted(objects, key=lambda key: int(records["/registry/" + key]["create_revision"]))
@@ -413,7 +413,7 @@ class OnStrata(AnyServer, UndoCase):
         before = store.put(key, healthy)
         marked = store.put(key, healthy.replace('"uid"', '"deletionTimestamp": "2026-03-01T10:00:00Z", "uid"'))
         store.delete(key)
-        self.assertRegex(self.undo("--all", "--to-revision", marked, "--yes")[1],
+        self.assertRegex(self.undo("--all", "--to", marked, "--yes")[1],
                          f"{key} was already terminating.*--to {before} ")
         store.delete(key)
         self.assertNotIn("Warning", self.undo("--exact", key, "--before-deletion", "--yes")[1])
@@ -424,7 +424,7 @@ class OnStrata(AnyServer, UndoCase):
         lease = store.grant()
         target = store.put("k", "good", lease)
         store.put("k", "bad")
-        process = self.until_prompt("--all", "--to-revision", target)
+        process = self.until_prompt("--all", "--to", target)
         store.call("lease/revoke", ID=lease)
         self.assertIn("Not written: k (its lease is gone)", self.finish(process, "y\n", status=7)[0])
 
@@ -445,7 +445,7 @@ class OnStrata(AnyServer, UndoCase):
         key, plan = "/registry/secrets/shop/db", self.temp / "plan"
         target = store.put_all({"a": "one", key: secret("b2xk")})
         store.put_all({"a": "two", "b": "new", key: secret("bmV3")})
-        shown = self.undo("--all", "--to-revision", target, "--dry-run", "-p", "--plan", plan)[0]
+        shown = self.undo("--all", "--to", target, "--dry-run", "-p", "--plan", plan)[0]
         self.assertRegex(shown, r"(?s)change  a\n@@ -1 \+1 @@\n-two\n\+one\n.*password: \(hidden.*delete  b\n.*-new")
         self.assertNotRegex(shown, "b2xk|bmV3")
         store.put("c", "")
@@ -461,7 +461,7 @@ class OnStrata(AnyServer, UndoCase):
         owner, owned = "/registry/roles/shop/a", "/registry/configmaps/shop/a"
         target = store.put_all({NAMESPACE: protobuf_object("ns", ""), owner: protobuf_object("1"),
                                 owned: protobuf_object("2", owners=[("Role", "a", "1")])})
-        arguments = "--namespace=shop", "--to-revision", target, "--dry-run"
+        arguments = "--namespace=shop", "--to", target, "--dry-run"
         store.delete(owned)
         self.assertEqual(self.undo_json(*arguments)["warnings"], [])
         store.put(owner, protobuf_object("1", terminating=True))
@@ -482,7 +482,7 @@ class OnStrata(AnyServer, UndoCase):
                 store.member.put(f"{prefix}b{number}", "x" * 1_000_000)
             target = store.revision()
             store.delete_all()
-            process = self.start("--prefix", prefix, "--to-revision", target, "--yes",
+            process = self.start("--prefix", prefix, "--to", target, "--yes",
                                  wrap=["/usr/bin/python3", "-Sc", PEAK_MEMORY])
             out, _ = self.finish(process)
             self.assertIn(f"Restored {300 + count} keys", out)

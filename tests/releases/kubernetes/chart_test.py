@@ -181,7 +181,7 @@ class ChartTest(unittest.TestCase):
         self.assertFalse([flag for flag in self.member_flags({}) if flag.startswith("--archive")])
 
     def test_sources_become_flags(self) -> None:
-        restore = {"url": "file:///a", "extraArgs": ["--to-time=1h ago", "--keep-revision", "--write-out=json"]}
+        restore = {"url": "file:///a", "extraArgs": ["--to=1h ago", "--keep-revision", "--write-out=json"]}
         for values, flags in (
                 ({"archive": {"volumeClaim": "a", "restore": restore}},
                  ["--restore-archive=file:///a", "--restore-to-time=1h ago", "--keep-revision"]),

@@ -130,7 +130,7 @@ class RecoveryTest(manual.ManualTest):
         """Neither old volumes nor an upgrade turn a restore into something else."""
         values = f"{CHART} --set replicas=1,archive.volumeClaim=archive,archive.restore.url=file:///a"
         self.assertIn("--namespace default data-strata-0", self.fail_with(f"helm install strata {values}"))
-        self.succeed(f"helm install b {values} --set 'archive.restore.extraArgs={{--to-revision=5}}'")
+        self.succeed(f"helm install b {values} --set 'archive.restore.extraArgs={{--to=5}}'")
         self.wait_for_log("b-strata-0", "cannot restore")
         self.succeed(f"helm upgrade --install b {values} --wait")
         self.assertEqual("hello", self.get("b-strata-0", "greeting"))

@@ -122,7 +122,7 @@ class Undo(unittest.TestCase):
         self.create(f"{CORE}/configmaps", {"metadata": {"name": "awkward"}, "binaryData": {"bytes": "/wA="},
                                            "data": dict(enumerate(readable.AWKWARD))})
         before = readable.served(self.api)
-        shown = readable.shown(self.ctl("diff", "--prefix", "/registry/", "--from=1", "--show-secrets",
+        shown = readable.shown(self.ctl("diff", "--prefix", "/registry/", "--since=1", "--show-secrets",
                                         "--show-managed-fields"))
         unchanged = {uid: each for uid, each in readable.served(self.api).items() if before.get(uid) == each}
         self.assertGreater(len(unchanged), 300)
@@ -133,7 +133,7 @@ class Undo(unittest.TestCase):
                 if expected["kind"] == "CustomResourceDefinition":  # stored as JSON, in a version that is not served
                     expected = json.loads(self.ctl("get", "--prefix", "/registry/apiextensions", "--print-value-only"))
                 self.assertEqual(shown[uid], expected)
-        hidden = self.ctl("diff", "--namespace=shop", "--from=1")
+        hidden = self.ctl("diff", "--namespace=shop", "--since=1")
         self.assertIn("password: (hidden)", hidden)
         self.assertNotRegex(hidden, "c2VjcmV0|managedFields|awkward|/events/")
 
@@ -152,7 +152,7 @@ class Undo(unittest.TestCase):
         self.assertEqual([edit[-1] for edit in edits], ["kubectl-label)", "kubectl)", "kubectl-set)"])
         self.assertGreater(self.ctl(*command, "--show-status").count(" changed "), 4)
         self.assertIn("-      - image: web\n+      - image: bad\n", self.ctl(*command, "-p"))
-        undo = "undo", "--exact", edits[-1][-3], f"--to-revision={int(edits[-1][0]) - 1}", f"--temp-dir={SCRATCH}"
+        undo = "undo", "--exact", edits[-1][-3], f"--to={int(edits[-1][0]) - 1}", f"--temp-dir={SCRATCH}"
         self.assertIn("-      - image: bad\n+      - image: web\n", self.ctl(*undo, "--dry-run", "-p"))
         self.ctl(*undo, "--yes")
         self.assertEqual(self.api.get(f"{APPS}/deployments/web")["spec"], spec)
@@ -205,7 +205,7 @@ class KeptHistory(unittest.TestCase):
         key = "/registry/deployments/shop/web"
         edit, creation = map(json.loads, api.run(STRATACTL, "history", key, "-n2", "-w", "json").splitlines())
         self.assertEqual((edit["change"], creation["change"]), ("changed", "added"))
-        api.run(STRATACTL, "undo", "--exact", key, "--to-time", creation["time"], "--yes", f"--temp-dir={SCRATCH}")
+        api.run(STRATACTL, "undo", "--exact", key, "--to", creation["time"], "--yes", f"--temp-dir={SCRATCH}")
         pod = api.get(f"{APPS}/deployments/web")["spec"]["template"]["spec"]
         self.assertEqual(pod["containers"][0]["image"], "web:good")
 

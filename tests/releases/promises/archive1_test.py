@@ -20,7 +20,7 @@ import server
 
 def check(tool, answers):
     for revision, expected in answers["revisions"].items():
-        found = tool.state(f"--to-revision={revision}")
+        found = tool.state(f"--to={revision}")
         assert found.keys == harness.live_keys(expected["range"]), (revision, found)
         assert found.leases == set(expected["leases"]), (revision, found)
         assert found.users == set(expected["users"]), (revision, found)

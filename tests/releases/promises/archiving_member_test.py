@@ -32,10 +32,10 @@ class ArchivingMemberTest(unittest.TestCase):
             self.assertEqual(set(tool.state(*target).keys) - {""}, set(map(encoded, keys)))
 
         check("abcd")
-        check("ab", "--to-revision=3")
-        check("a", f"--to-time={times['exact']}")
+        check("ab", "--to=3")
+        check("a", f"--to={times['exact']}")
         self.assertRaisesRegex(server.ServerError, "between revision 3 .* and revision 4 ", tool.state,
-                               f"--to-time={times['unknown']}")
+                               f"--to={times['unknown']}")
         timelines = tool.timelines()
         with server.Server(STRATAD, data_dir=destination.root / "data", flags=destination.flags(),
                            level=None) as member:

@@ -31,7 +31,7 @@ class KeptHistory(unittest.TestCase):
         self.random = random.Random(1)
         self.states = {1: {}}
         self.member = self.enterContext(server.Server(OLD / "stratad", level=None))
-        self.must("keep", "set", "kept/", "--age=1d")
+        self.must("keep", "set", "--prefix=kept/", "--age=1d")
         for _ in range(6):
             self.edit(KEYS)
         self.switch(NEW)
@@ -117,7 +117,7 @@ class KeptHistory(unittest.TestCase):
         self.member.flags += [f"--archive-url={archive}", "--archive-interval=100ms"]
         self.switch(OLD)
         self.edit(KEYS[:9])
-        restore = [NEW / "stratautl", "archive", "restore", archive, f"--to-revision={max(self.states)}"]
+        restore = [NEW / "stratautl", "archive", "restore", archive, f"--to={max(self.states)}"]
         cluster.wait("the archive", lambda: run(*restore, f"--data-dir={copy}").returncode == 0, 60,
                      self.member.log_tail)
         self.check_copy(copy)

@@ -128,7 +128,7 @@ class Upgrade:
             harness.wait_archived(member, revision)
         self.assertEqual(1, len(harness.Tool(NEW / "stratautl", self.archive).timelines()), "the archive has forked")
         for programs in (NEW, self.release):
-            restored = harness.Tool(programs / "stratautl", self.archive).state(f"--to-revision={revision}")
+            restored = harness.Tool(programs / "stratautl", self.archive).state(f"--to={revision}")
             self.assertTrue(restored.keys == expected, f"the restore by {programs} differs")
             self.assertEqual({LEASE}, restored.leases)
 
@@ -159,7 +159,7 @@ class Upgrade:
             return
         writer = self.members[len(self.kept) % 3]
         if not self.kept:
-            ctl(writer, "keep", "set", "kept/", "--age=1d")
+            ctl(writer, "keep", "set", "--prefix=kept/", "--age=1d")
         self.kept.insert(0, encoded(str(len(self.kept))))
         ctl(writer, "put", "kept/a", str(len(self.kept) - 1), "--by=ann")
         ctl(writer, "put", "kept/a", "mistake", "--by=bob")
@@ -171,7 +171,7 @@ class Upgrade:
         subprocess.run([NEW / "stratactl", f"--endpoints={writer.endpoint}", "--command-timeout=30s", "purge",
                         *secrets, "--yes"], capture_output=True, check=False, timeout=PATIENCE_S)
         for member in self.members:
-            lines = ctl(member, "history", "kept/", "--prefix", "--by=ann", "-p", "-w", "json").splitlines()
+            lines = ctl(member, "history", "--prefix=kept/", "--made-by=ann", "-p", "-w", "json").splitlines()
             self.assertEqual(self.kept, [json.loads(line)["after"]["value"] for line in lines])
 
     def prepare_downgrade(self):

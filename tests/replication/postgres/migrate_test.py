@@ -460,7 +460,7 @@ class Archive(Case):
         self.assertEqual(len(self.tool.timelines()), 1)
         self.tool.archive("verify")
         for revision, keys in states.items():
-            self.assertEqual(self.tool.state(f"--to-revision={revision}").keys, keys)
+            self.assertEqual(self.tool.state(f"--to={revision}").keys, keys)
 
         self.new_schema()
         empty = Instance(STRATAD, self.url, "strata", flags=self.destination.flags())
@@ -468,7 +468,7 @@ class Archive(Case):
         empty.launch()
         self.assertEqual(empty.process.wait(90), 1)
         self.assertIn("refusing to begin an empty store", empty.log())
-        self.tool.archive("restore", f"--data-dir={self.folder}/restored", "--to-revision=4")
+        self.tool.archive("restore", f"--data-dir={self.folder}/restored", "--to=4")
 
         # The same after a start that found an unfinished import.
         process, release = self.stall_upload("import", self.folder / "restored")
@@ -509,7 +509,7 @@ class Archive(Case):
         harness.wait_archived(b)
         b.put("new", "1")
         harness.wait_archived(b)
-        for target in ([], ["--to-revision=3"]):
+        for target in ([], ["--to=3"]):
             with self.assertRaisesRegex(server.ServerError, "2 lineages"):
                 self.tool.state(*target)
         self.assertEqual([list(self.tool.state(f"--timeline={timeline}").keys) for timeline in self.tool.timelines()],

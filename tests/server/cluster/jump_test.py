@@ -107,7 +107,7 @@ class SkippedRevisionTest(Case):
         self.original().stop()
         member = self.started("new", f"--restore-snapshot={self.backup}")
         member.put("key", "new")
-        for read in ["get", "key", "--at"], ["get", "k", "--prefix", "--at"], ["diff", "key", "--from"]:
+        for read in ["get", "key", "--at"], ["get", "k", "--prefix", "--at"], ["diff", "key", "--since"]:
             with self.subTest(read):
                 self.assertIn("saved", self.must(ctl(member, *read, 4)))
                 self.assertIn("saved", self.must(ctl(member, *read, JUMP)))

@@ -232,9 +232,9 @@ class Pages(unittest.TestCase):
         self.assertIn("were not read up to revision", self.page.text("main"))
 
     def test_gaps_of_folded_kinds_get_no_notes(self) -> None:
-        self.ctl("keep", "set", "/registry/", "--age=30d")
+        self.ctl("keep", "set", "--prefix=/registry/", "--age=30d")
         for kind in ("events", "leases", "masterleases", "secrets"):
-            self.ctl("keep", "set", f"/registry/{kind}/", "--age=0", "--yes")
+            self.ctl("keep", "set", f"--prefix=/registry/{kind}/", "--age=0", "--yes")
         self.upgrade()
         self.compact()
         self.assertEqual(len(self.changes("namespace=shop")), 6)
@@ -264,9 +264,9 @@ class Pages(unittest.TestCase):
     def test_rules(self) -> None:
         self.page.click("nav a", "Rules")
         self.page.wait_text(".rules", "No rule keeps history")
-        self.ctl("keep", "set", "/registry/", "--age=30d")
-        self.ctl("keep", "set", "/registry/leases/", "--age=0", "--yes")
-        self.ctl("keep", "set", "<b>&/", "--age=forever", "--max-bytes=2MiB")
+        self.ctl("keep", "set", "--prefix=/registry/", "--age=30d")
+        self.ctl("keep", "set", "--prefix=/registry/leases/", "--age=0", "--yes")
+        self.ctl("keep", "set", "--prefix=<b>&/", "--age=forever", "--max-bytes=2MiB")
         self.upgrade()
         self.member.put("<b>&/a", "")
         self.compact()
@@ -288,7 +288,7 @@ class Pages(unittest.TestCase):
         self.assertRegex(self.page.text(".prefixes"), r"/registry/deployments/\S*\s+1\s.*\s0 B\s+≈ [1-9]")
 
     def test_a_rule_over_its_budget_is_cut_short(self) -> None:
-        self.ctl("keep", "set", "big", "--age=1d", "--max-bytes=1MiB")
+        self.ctl("keep", "set", "--prefix=big", "--age=1d", "--max-bytes=1MiB")
         for _ in range(20):
             self.member.put("big", os.urandom(100_000))
         self.compact()

@@ -240,7 +240,8 @@ class Reading(Console):
         self.assertIn('    "size": 12345678901234567890,', lines)
 
     def test_history_after_a_compaction(self) -> None:
-        subprocess.run([STRATACTL, "--endpoints", self.member.endpoint, "keep", "set", "ruled", "--age=1d"], check=True)
+        subprocess.run([STRATACTL, "--endpoints", self.member.endpoint, "keep", "set", "--prefix=ruled", "--age=1d"],
+                       check=True)
         for value in ("one", "two", "three"):
             self.member.put("unkept", value)
             self.member.put("ruled", value)

@@ -198,7 +198,7 @@ class OneMember(Case):
         self.must(member, "limit", "set", "--caller=*", "--read-bytes-per-second=200kB",
                   "--written-bytes-per-second=200kB")
         began = time.monotonic()
-        self.must(member, "undo", "--prefix=/a/", f"--to-revision={before}", "--yes", "--max-request-bytes=120000",
+        self.must(member, "undo", "--prefix=/a/", f"--to={before}", "--yes", "--max-request-bytes=120000",
                   f"--plan={member.root}/plan")
         for _ in range(2):
             self.assertEqual(self.must(member, "get", "--prefix", "/a/").count("/a/"), 8)

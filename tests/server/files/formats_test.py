@@ -126,11 +126,6 @@ class ContextsTest(Case):
             with self.subTest(text=text):
                 self.assertIn(message, self.get(text.encode()))
 
-    def test_a_path_that_is_not_next_to_the_file_is_looked_for_in_the_working_directory(self):
-        relative = os.path.relpath(__file__)
-        error = self.get(f"current: p\ncontexts:\n  p:\n    cacert: {relative}\n".encode())
-        self.assertIn(f"{relative}: tls: failed to find any PEM data", error)
-
 
 class InputTest(Case):
     """Standard input and variables."""

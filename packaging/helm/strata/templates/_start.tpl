@@ -12,7 +12,7 @@ restore`, as a JSON list. */}}
     {{- $args = append $args (print $flag (trimPrefix "--to=" .)) -}}
   {{- else if regexMatch "^--(keep-revision|new-revision)(=|$)" . -}}
     {{- $args = append $args . -}}
-  {{- else if regexMatch "^--(to-revision|to-time|to-index|timeline)(=|$)" . -}}
+  {{- else if regexMatch "^--(to-index|timeline)(=|$)" . -}}
     {{- $args = append $args (print "--restore-" (trimPrefix "--" .)) -}}
   {{- else if and (hasPrefix "--archive-" .) (not $archive.url) -}}
     {{- $args = append $args . -}}
