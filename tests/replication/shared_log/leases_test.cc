@@ -49,7 +49,7 @@ TEST_F(SharedLogTest, EveryInstanceServesEveryLease) {
     const LeaseStatus lease = (*instance)->GetLease(id).value();
     EXPECT_EQ(lease.keys, std::vector<std::string>{"k"});
     EXPECT_GT(lease.left, std::chrono::seconds(900));
-    EXPECT_EQ((*instance)->Leases(), std::vector{id});
+    EXPECT_EQ((*instance)->ListLeases().value(), std::vector{id});
   }
   EXPECT_EQ(b->GrantLease(5, id).status().code(), Code::kFailedPrecondition);
   EXPECT_EQ(b->RevokeLease(id), Status::Ok());

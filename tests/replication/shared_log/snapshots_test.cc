@@ -34,7 +34,10 @@ TEST_F(SharedLogTest, OnlyTheLeadersThresholdStartsASnapshot) {
   const LeaseId lease = a->GrantLease(2).value();
   CHECK_OK(
       a->Put({.key = "k", .value = std::string(200'000, 'v'), .lease = lease}));
-  ASSERT_TRUE(Eventually([&] { return a->Leases().empty(); }));
+  ASSERT_TRUE(Eventually([&] {
+    const auto leases = a->ListLeases();
+    return leases.ok() && leases->empty();
+  }));
   EXPECT_EQ(log_->content().snapshot_index, 0u);
 }
 
