@@ -166,7 +166,7 @@ void Expiry::AdmitCaughtUp(etcdserverpb::InternalRaftRequest* request,
   if (!shares_ttl) return next(Status::Ok());
   request->mutable_header()->set_strata_deadline_count(expirer_.count());
   if (log.changes_members) return support_.Check(std::move(next));
-  next(proposals_->replicator()->CheckSupport(Feature::kDeadlines));
+  next(Status::Ok());
 }
 
 }  // namespace strata::node

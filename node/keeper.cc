@@ -116,7 +116,7 @@ void Keeper::Admit(const Done& done, const std::function<void()>& next) {
   };
   if (proposals_->capabilities().changes_members)
     return support_.Check(catch_up);
-  catch_up(proposals_->replicator()->CheckSupport(Feature::kKeptHistory));
+  catch_up(Status::Ok());
 }
 
 // etcd applies the entry as a compaction, or as a query.

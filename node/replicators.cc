@@ -265,6 +265,7 @@ Status Replicators::StartMember(DataDir* dir) {
 // snapshots, and no peers to compare hashes with.
 Status Replicators::StartShared(DataDir* dir) {
   shared_lock_ = std::move(dir->shared_lock);
+  HashLogins(true);
   parts_.machine->applied()->Advance(dir->applied, kSharedTerm);
   ASSIGN_OR_RETURN(
       shared_,
@@ -283,7 +284,6 @@ Status Replicators::StartShared(DataDir* dir) {
                [member = member_](bool on) {
                  member->reign = on ? kSharedTerm.value() : 0;
                },
-           .set_hashed_logins = [this](bool on) { HashLogins(on); },
            .wake_watchers =
                [machine = parts_.machine] { machine->WakeWatchers(); }}));
   Use(shared_.get());

@@ -40,6 +40,7 @@
 #include "server/orders.h"
 #include "server/own_archive.h"
 #include "server/peer_port.h"
+#include "server/peer_releases.h"
 #include "server/readiness.h"
 #include "server/rejoin.h"
 #include "server/rejoin_driver.h"
@@ -476,6 +477,7 @@ void RunningServer::StartRecorder() {
 
 Status RunningServer::ServePeers() {
   if (peers_ == nullptr) return Status::Ok();
+  RETURN_IF_ERROR(CheckPeerReleases(*node_, peers_->transport()));
   if (options_.initial_corrupt_check) {
     RETURN_IF_ERROR(peers_->CheckHashes(node_.get()));
   }

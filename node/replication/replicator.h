@@ -14,7 +14,6 @@
 #include "base/loop.h"
 #include "base/status.h"
 #include "base/types.h"
-#include "node/common/feature.h"
 #include "node/limits/space/space_claim.h"
 #include "node/state/apply_result.h"
 #include "raft/shell/machine.h"
@@ -162,10 +161,6 @@ class Replicator {
   // Why the members, the leader and the version can never be changed on
   // request, or OK. Any thread.
   virtual Status CheckReconfigurable() const { return Status::Ok(); }
-  // The refusal of a feature that one of LiveMembers lacks. Any thread.
-  virtual Status CheckSupport(Feature /*feature*/) const {
-    return Status::Ok();
-  }
   // How many starts of LiveMembers it has seen, including its own. Any thread.
   virtual uint64_t CountStarts() const { return 0; }
   // Reads the log's own clock, in nanoseconds since 1970; 0 if it has none. On

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/histogram.h"
 #include "base/wire.h"
 #include "node/common/errors.h"
@@ -19,6 +20,9 @@ constexpr Duration kAnnounceInterval = std::chrono::seconds(2);
 constexpr Duration kAnnounceRetry = std::chrono::milliseconds(250);
 // An instance that has missed three announcements is no longer live.
 constexpr Duration kAnnouncementLifetime = std::chrono::seconds(7);
+// Within this time, a running instance repeats its announcement, and this one
+// reads the repetition.
+constexpr Duration kSignOfLifeTimeout = std::chrono::seconds(5);
 constexpr Duration kLeaveTimeout = std::chrono::seconds(1);
 constexpr size_t kMaxListedInstances = 1024;
 
@@ -31,9 +35,16 @@ constexpr uint64_t kInstanceLeads = 1;
 constexpr uint64_t kInstanceStarts = 2;
 constexpr uint64_t kInstanceStops = 4;
 constexpr uint64_t kInstanceUsesServices = 8;
+// 1.4.0 does without these features unless all instances announce them.
 constexpr uint64_t kInstanceHashesLogins = 16;
 constexpr uint64_t kInstanceKeepsDeadlines = 32;
 constexpr uint64_t kInstanceKeepsHistory = 64;
+
+// Whether a running server of a release before 1.2.0 has announced `flags`.
+// The later releases all announce the same.
+bool IsTooOld(uint64_t flags) {
+  return (flags & (kInstanceStops | kInstanceKeepsHistory)) == 0;
+}
 
 bool DecodeAnnouncement(std::string_view bytes, snapshot::MemberRecord* record,
                         uint64_t* flags) {
@@ -67,7 +78,6 @@ Roster::Roster(SharedContext* context, Appender* appender)
       thread_(context, "strata-announce") {
   if (services_ == nullptr) repeats_ = false;
   context_->may_have_peers = true;
-  context_->deps.set_hashed_logins(true);
   context_->on_applied = [this](const Envelope& header) { Applied(header); };
 }
 
@@ -90,7 +100,6 @@ void Roster::Tick() {
   DropSilent();
   context_->may_have_peers =
       !repeats_.has_value() || HasPeers() || warned_of_twin_;
-  context_->deps.set_hashed_logins(AllHave(kInstanceHashesLogins));
   Publish();
 }
 
@@ -172,6 +181,7 @@ void Roster::Repeated(
     for (const LogServices::Announcement& other : *others) {
       Instance instance = {.record = {}, .heard = began - other.age};
       if (DecodeAnnouncement(other.bytes, &instance.record, &instance.flags)) {
+        if (IsTooOld(instance.flags)) saw_old_release_ = true;
         Heard(std::move(instance));
       }
     }
@@ -191,6 +201,7 @@ void Roster::Applied(const Envelope& header) {
     instances_[self_] = {std::move(record), confirmed_at_};
     return;
   }
+  if (IsTooOld(flags)) saw_old_release_ = true;
   // Entries before this instance's first may be of any age.
   const bool has_just_stopped =
       (flags & kInstanceStops) != 0 && context_->caught_up_to;
@@ -305,14 +316,25 @@ std::vector<snapshot::MemberRecord> Roster::List() const {
   return records;
 }
 
-Status Roster::CheckSupport(Feature feature) const {
-  const uint64_t flag = feature == Feature::kDeadlines ? kInstanceKeepsDeadlines
-                                                       : kInstanceKeepsHistory;
+// An announcement from before this start may be that of a server that has
+// stopped since, so only a later one counts.
+Status Roster::CheckReleases() {
+  if (!saw_old_release_) return Status::Ok();
+  const Time deadline = context_->loop->Now() + kSignOfLifeTimeout;
   const MutexLock lock(&mutex_);
-  for (const auto& [id, instance] : instances_) {
-    if (id == self_ || (instance.flags & flag) != 0) continue;
-    return Unsupported(
-        feature, "instance " + HexId(id.value()) + " runs an older Strata");
+  while (context_->loop->Now() < deadline) {
+    for (const auto& [id, instance] : instances_) {
+      if (id == self_ || !IsTooOld(instance.flags) ||
+          instance.heard <= started_) {
+        continue;
+      }
+      return FailedPreconditionError(
+          Format("instance {} runs a Strata that is too old to run beside this "
+                 "release; upgrade all instances to 1.4.0 first, or stop all "
+                 "instances for the upgrade",
+                 HexId(id.value())));
+    }
+    published_.WaitFor(&mutex_, kAnnounceRetry);
   }
   return Status::Ok();
 }

@@ -9,7 +9,6 @@
 
 #include "base/mutex.h"
 #include "base/status.h"
-#include "node/common/feature.h"
 #include "node/common/log_services.h"
 #include "node/replication/replicator.h"
 #include "node/replication/shared/appender.h"
@@ -46,12 +45,14 @@ class Roster {
   // this instance is listed, and the second takes it off the others' lists.
   void AwaitListed();
   void Leave();
+  // Fails if a server of a release that is too old runs on the log. It blocks
+  // for some seconds if one has run there. Call after AwaitListed.
+  Status CheckReleases();
   // REQUIRES: the context has stopped.
   void Join() { thread_.Join(); }
 
   // Any thread.
   std::vector<snapshot::MemberRecord> List() const;
-  Status CheckSupport(Feature feature) const;
   uint64_t starts() const { return starts_; }
   void Describe(ReplicatorStatus* status) const;  // its leader and trouble
 
@@ -100,6 +101,7 @@ class Roster {
   MemberId last_leader_;    // the last listed one; for the metric
 
   std::atomic<bool> listed_ = false;
+  std::atomic<bool> saw_old_release_ = false;
   std::atomic<uint64_t> leader_ = 0;
   std::atomic<uint64_t> starts_ = 1;
   mutable Mutex mutex_;

@@ -48,8 +48,6 @@ struct SharedDeps {
   std::function<void(etcdserverpb::InternalRaftRequest*)> name_root = nullptr;
   // Says whether this server does what only one should, such as compacting.
   std::function<void(bool)> set_leader_duties = nullptr;
-  // Says whether all listed servers understand hashed logins.
-  std::function<void(bool)> set_hashed_logins = nullptr;
   // Is called when the instance has lost the log.
   std::function<void()> wake_watchers = nullptr;
 };

@@ -87,7 +87,10 @@ StatusOr<bool> SharedReplicator::CatchUp() {
     Confirm([read](const Status& result) { read->set_value(result); });
     status = read->get_future().get();
     if (status.ok()) {
-      if (roster_) roster_->AwaitListed();
+      if (roster_) {
+        roster_->AwaitListed();
+        RETURN_IF_ERROR(roster_->CheckReleases());
+      }
       leases_.AwaitKnown();
       return true;
     }

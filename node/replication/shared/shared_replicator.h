@@ -85,9 +85,6 @@ class SharedReplicator final : public Replicator {
   uint64_t CountStarts() const override {
     return roster_ ? roster_->starts() : 0;
   }
-  Status CheckSupport(Feature feature) const override {
-    return roster_ ? roster_->CheckSupport(feature) : Status::Ok();
-  }
   Status CheckReconfigurable() const override;
   void ReadClock(
       const std::function<void(const StatusOr<int64_t>&)>& done) override;

@@ -119,11 +119,6 @@ class Instances(Case):
             return DATABASE.sql(f"SELECT 1 FROM {self.log_name}_log WHERE position('{text[:16]}' in entry) > 0")
         self.assertFalse(is_logged(token))
 
-        def logs_in_for_an_earlier_release():
-            announce_as_released(DATABASE, self.log_name)
-            return is_logged(a.ask("auth/authenticate", {"name": "root", "password": SECRET})["token"])
-        a.wait("a token that the other can use", logs_in_for_an_earlier_release)
-
         def call(instance, path, body):
             status, text = instance.http("/v3/" + path, body, token)
             self.assertEqual(status, 200, text)
@@ -265,6 +260,20 @@ class Instances(Case):
         self.assertEqual(last(), before)
         announce_as_released(DATABASE, self.log_name)
         b.wait("announcements in the log", lambda: last() >= before + 3)
+
+    def test_refuses_to_start_beside_an_old_release(self):
+        a, b = self.start("a"), self.new("b")
+        announce_as_released(DATABASE, self.log_name)
+        b.launch()
+
+        def has_ended():
+            announce_as_released(DATABASE, self.log_name)
+            return b.process.poll() is not None
+        a.wait("the refusal", has_ended)
+        self.assertEqual(b.process.returncode, 1)
+        self.assertIn("upgrade all instances to 1.4.0 first", b.log())
+        a.put("a running server", "continues")
+        b.start()  # the old server has stopped, but its announcements remain
 
     def test_a_log_of_small_entries_is_trimmed(self):
         a = self.start(flags=["--snapshot-count=50"])
