@@ -26,16 +26,11 @@ StatusOr<EraseResult> CallPurge(const ReadCall& call,
   // Strata 1.4 and older would purge all keys.
   RETURN_IF_ERROR(engine::RefusePurgeOfAllKeys(request));
   ASSIGN_OR_RETURN(const auto names, engine::NamesOf(request));
-  const auto send = [&call](const PurgeRequest& part) {
-    return CallKeep(call, rpc::kPurgeMethod, rpc::EncodePurgeRequest(part));
-  };
-  const StatusOr<std::string> response = send(engine::RequestFor(names));
-  if (response.ok()) return rpc::DecodePurgeResult(*response);
-  if (response.status().reason() != Reason::kEmptyKey) return response.status();
-  // Strata 1.2 takes one name at a time.
-  for (const engine::PurgedName& each : names)
-    RETURN_IF_ERROR(send({each.name, each.is_prefix}).status());
-  return EraseResult();
+  ASSIGN_OR_RETURN(
+      const std::string response,
+      CallKeep(call, rpc::kPurgeMethod,
+               rpc::EncodePurgeRequest(engine::RequestFor(names))));
+  return rpc::DecodePurgeResult(response);
 }
 
 StatusOr<Revision> PurgedRevision(const ReadCall& call, bool serializable) {

@@ -35,8 +35,9 @@ enum class Method {
   // std::monostate.
   kKeep,            // a KeepRule
   kRemoveKeepRule,  // a KeepRule
-  kForget,          // for Strata 1.2: a key, and whether it is a prefix
-  kPurge,           // a PurgeRequest, but the reply is a PurgeReply
+  // A PurgeRequest, but the reply is a PurgeReply. Strata 1.2 used the number
+  // before it.
+  kPurge = kRemoveKeepRule + 2,
 };
 
 struct Request {

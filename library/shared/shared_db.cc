@@ -396,16 +396,10 @@ StatusOr<ShrinkProgress> SharedDb::Shrink(
 }
 
 StatusOr<EraseResult> SharedDb::Forget(const PurgeRequest& request) const {
-  ASSIGN_OR_RETURN(const auto names, engine::NamesOf(request));
-  auto reply = Ask<PurgeReply>({Method::kPurge, 0, Encode(request)});
-  if (reply.ok()) return std::move(reply->result);
-  if (reply.status().code() != Code::kInternal) return reply.status();
-  // A writer of Strata 1.2 takes one name at a time.
-  for (const engine::PurgedName& each : names) {
-    RETURN_IF_ERROR(
-        AskKeeper(Method::kForget, Encode(each.name) + Encode(each.is_prefix)));
-  }
-  return EraseResult();
+  RETURN_IF_ERROR(engine::NamesOf(request).status());
+  ASSIGN_OR_RETURN(PurgeReply reply,
+                   Ask<PurgeReply>({Method::kPurge, 0, Encode(request)}));
+  return std::move(reply.result);
 }
 
 StatusOr<EraseResult> SharedDb::EraseCompacted(const EraseWatch& progress) {

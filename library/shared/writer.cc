@@ -41,8 +41,7 @@ StatusOr<WriteReply> ToReply(StatusOr<node::ApplyResult>* applied) {
 StatusOr<PurgeReply> PurgeFor(const Request& request, NodeDb* db) {
   Decoder decoder{std::string(request.write)};
   PurgeRequest purge;
-  request.method == Method::kForget ? decoder(purge.key, purge.prefix)
-                                    : decoder(purge);
+  decoder(purge);
   RETURN_IF_ERROR(decoder.Finish());
   ASSIGN_OR_RETURN(EraseResult result, db->Forget(purge));
   return PurgeReply{std::move(result)};
@@ -279,8 +278,6 @@ std::string Writer::Query(const Request& request) {
     case Method::kKeep:
     case Method::kRemoveKeepRule:
       return Encode(ChangeKept(request, &db_));
-    case Method::kForget:
-      return Encode(PurgeFor(request, &db_).status());
     case Method::kPurge:
       return EncodeReply(PurgeFor(request, &db_));
     default:
