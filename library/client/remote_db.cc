@@ -465,15 +465,7 @@ class RemoteDb : public Base {
   StatusOr<std::vector<KeptPrefix>> ListKeepRules() const override {
     ASSIGN_OR_RETURN(const std::string rules,
                      client::CallKeep(Calls(), rpc::kListKeepRulesMethod, ""));
-    ASSIGN_OR_RETURN(std::vector<KeptPrefix> listed,
-                     rpc::DecodeKeptPrefixes(rules));
-    // Strata 1.3 reports a rule's default size limit as 0, but callers expect
-    // the limit that is in force.
-    for (KeptPrefix& kept : listed) {
-      if (kept.rule.age > Duration::zero() && kept.rule.max_bytes == 0)
-        kept.rule.max_bytes = kKeepBytesDefault;
-    }
-    return listed;
+    return rpc::DecodeKeptPrefixes(rules);
   }
   StatusOr<std::vector<HistoryGap>> Gaps(
       const GapOptions& options) const override {

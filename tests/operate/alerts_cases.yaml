@@ -120,8 +120,8 @@ tests:
       - {series: 'etcd_mvcc_db_total_size_in_bytes{job="strata", instance="b"}', values: '90x30'}
       - {series: 'etcd_mvcc_db_total_size_in_bytes{job="strata", instance="c"}', values: '90x30'}
       - {series: 'etcd_mvcc_db_total_size_in_bytes{job="strata", instance="unlimited"}', values: '90x30'}
-      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="strata", instance="a"}', values: '50x30'}
-      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="strata", instance="b"}', values: '85x30'}
+      - {series: 'strata_quota_used_bytes{job="strata", instance="a"}', values: '50x30'}
+      - {series: 'strata_quota_used_bytes{job="strata", instance="b"}', values: '85x30'}
       - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="strata", instance="c"}', values: '50x30'}
     alert_rule_test:
       - {eval_time: 5m, alertname: StrataQuotaNearlyUsed, exp_alerts: []}
@@ -145,20 +145,6 @@ tests:
       - {eval_time: 100m, alertname: StrataQuotaNearlyUsed, exp_alerts: []}
       - {eval_time: 100m, alertname: StrataQuotaFullSoon, exp_alerts: []}
 
-  - name: compressed data counts with its plain size
-    interval: 1m
-    input_series:
-      - {series: 'strata_tail_bytes{job="strata", instance="a"}', values: '0x30'}
-      - {series: 'etcd_server_quota_backend_bytes{job="strata", instance="a"}', values: '100x30'}
-      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="strata", instance="a"}', values: '25x30'}
-      - {series: 'strata_backend_compression_saved_bytes{job="strata", instance="a"}', values: '60x30'}
-    alert_rule_test:
-      - eval_time: 15m
-        alertname: StrataQuotaNearlyUsed
-        exp_alerts:
-          - exp_labels: {severity: warning, job: strata, instance: a}
-            exp_annotations: {summary: a of strata has used 85% of its quota.}
-
   # Of "a" the file grows and not the data, of "b" the data does; "c" is etcd's.
   - name: data grows
     interval: 1m
@@ -171,8 +157,8 @@ tests:
       - {series: 'etcd_mvcc_db_total_size_in_bytes{job="strata", instance="a"}', values: '100+5x120'}
       - {series: 'etcd_mvcc_db_total_size_in_bytes{job="strata", instance="b"}', values: '100+5x120'}
       - {series: 'etcd_mvcc_db_total_size_in_bytes{job="strata", instance="c"}', values: '100+5x120'}
-      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="strata", instance="a"}', values: '100x120'}
-      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="strata", instance="b"}', values: '100+5x120'}
+      - {series: 'strata_quota_used_bytes{job="strata", instance="a"}', values: '100x120'}
+      - {series: 'strata_quota_used_bytes{job="strata", instance="b"}', values: '100+5x120'}
       - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="strata", instance="c"}', values: '100x120'}
     alert_rule_test:
       - {eval_time: 10m, alertname: StrataQuotaFullSoon, exp_alerts: []}

@@ -57,17 +57,11 @@ groups:
         annotations:
           summary: 'The {{ $labels.alarm_type }} alarm is active on {{ $labels.job }}.'
 
-      # The later terms are for Strata before 1.3, and for etcd, which counts its file.
+      # The second term is for etcd, which counts its file.
       - alert: StrataQuotaNearlyUsed
         expr: |
           (
             strata_quota_used_bytes{job=~".*(strata|etcd).*"}
-            or
-            etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*(strata|etcd).*"}
-              + strata_backend_compression_saved_bytes{job=~".*(strata|etcd).*"}
-            or
-            etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*(strata|etcd).*"}
-              and on (job, instance) strata_tail_bytes
             or
             etcd_mvcc_db_total_size_in_bytes{job=~".*(strata|etcd).*"}
               unless on (job, instance) strata_tail_bytes
@@ -81,12 +75,6 @@ groups:
         expr: |
           (
             predict_linear(strata_quota_used_bytes{job=~".*(strata|etcd).*"}[1h], 4 * 3600)
-            or
-            predict_linear(etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*(strata|etcd).*"}[1h], 4 * 3600)
-              + predict_linear(strata_backend_compression_saved_bytes{job=~".*(strata|etcd).*"}[1h], 4 * 3600)
-            or
-            predict_linear(etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*(strata|etcd).*"}[1h], 4 * 3600)
-              and on (job, instance) strata_tail_bytes
             or
             predict_linear(etcd_mvcc_db_total_size_in_bytes{job=~".*(strata|etcd).*"}[1h], 4 * 3600)
               unless on (job, instance) strata_tail_bytes

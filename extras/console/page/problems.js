@@ -23,9 +23,7 @@ const HEALTH = {
   'disconnected': ['responds, but has no raft connection to this member.', 'Read the logs of both.'],
 };
 
-// A member of Strata 1.2 sends only the parts.
-export const quotaUsed = (status) =>
-  status?.quota > 0 ? (status.quota_used ?? status.in_use + (status.saved ?? 0)) / status.quota : null;
+export const quotaUsed = (status) => (status?.quota > 0 ? status.quota_used / status.quota : null);
 
 const MAX_LAG_S = 60;
 const MAX_VERIFIED_AGE_S = 50 * 3600;
