@@ -10,11 +10,9 @@ namespace strata::engine::keep {
 namespace {
 
 constexpr size_t kEpochsMax = 64;
-// Strata 1.2 cannot read the write buffer or the list of losses. So PutProgress
-// stores a larger Progress::gap for it, the revision up to which reads are
-// refused because versions may be missing. This special time marks such a
-// substitute. Strata 1.2 treats the time as unknown, and DecodeProgress
-// restores the true value from kLayoutRow.
+// Strata 1.3 and 1.4 stored a larger Progress::gap for Strata 1.2, which cannot
+// read the write buffer or the list of losses. This special time marks such a
+// substitute, and DecodeProgress restores the true value from kLayoutRow.
 constexpr int64_t kBaseGapTime = kUnknownTime - 1;
 
 void AddUsage(const Usage& more, int sign, std::vector<Usage>* usage) {
@@ -148,11 +146,11 @@ void PutProgress(Progress progress, Batch* batch) {
   progress.ForgetEmptyRuns();
   for (const Usage& part : progress.buffered)
     AddUsage(part, -1, &progress.usage);
-  const Floor gap = std::exchange(progress.gap, BaseGap(progress));
   const std::string row = EncodeRow(progress);
   batch->Put(Table::kKept, {&kProgressRow, 1}, row);
   batch->Put(Table::kKept, {&kLayoutRow, 1},
-             EncodeRow(LayoutRow{LoadLittle32(row.data()), gap, progress.swept,
+             EncodeRow(LayoutRow{LoadLittle32(row.data()), progress.gap,
+                                 progress.swept,
                                  static_cast<const Layout&>(progress)}));
 }
 

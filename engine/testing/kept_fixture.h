@@ -200,10 +200,18 @@ class KeptTest : public ::testing::Test {
     Compact(now());
     bed_->Work(std::chrono::seconds(1));
   }
-  // As 1.2 would while the store is closed: it knows no row of the buffer.
+  // As 1.2 would after 1.4 has closed the store: it knows no row of the buffer,
+  // and finds a substitute gap.
   void WithoutTheBuffer(const std::function<void()>& work) {
     std::map<std::string, std::string> hidden;
     WhileClosed([&](const View& view, Batch* batch) {
+      const std::string key_b(1, keep::kProgressRow);
+      const std::string row = **view.Get(Table::kKept, key_b);
+      keep::Progress stored = *keep::DecodeRow<keep::Progress>(key_b, row);
+      keep::Progress whole = *keep::ReadProgress(view);
+      whole.unchecked = true;
+      stored.gap = whole.ReadersGap();
+      batch->Put(Table::kKept, key_b, keep::EncodeRow(stored));
       for (const char kind : {keep::kLayoutRow, keep::kBufferedRow}) {
         CHECK_OK(keep::ForEachRow(view, {&kind, 1}, [&](auto key, auto value) {
           batch->Erase(Table::kKept, key);

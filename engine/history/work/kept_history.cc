@@ -25,9 +25,6 @@ constexpr int kSaveAttemptsMax = 7;
 constexpr int64_t kPageBytesPerByteMax = 4;
 // The work runs at full speed for this long after the disk was full.
 constexpr Duration kFullDiskHurry = std::chrono::hours(1);
-// After a call of Tidy has emptied the write buffer, new versions go directly
-// to the base run for this long.
-constexpr Duration kUnbufferedPeriod = std::chrono::minutes(10);
 
 bool IsPurgeSweep(const keep::Sweep& sweep) {
   return sweep.kind == keep::Sweep::Kind::kPurge;
@@ -272,7 +269,6 @@ void KeptHistory::Tidy(bool drains, std::function<void()> next) {
   const bool is_met = request.IsMetBy(KeptState(*keyspace_).progress());
   {
     const MutexLock lock(&mutex_);
-    if (drains) drained_at_ = worker_->loop()->Now();
     if (!is_met && !closed_) {
       requests_.push_back(std::move(request));
       return worker_->Post(this, &KeptHistory::Wake);
@@ -284,9 +280,7 @@ void KeptHistory::Tidy(bool drains, std::function<void()> next) {
 KeptStep::Options KeptHistory::StepOptions() const {
   const MutexLock lock(&mutex_);
   return {.rewrite_bytes = rewrite_bytes_,
-          .drains = std::ranges::any_of(requests_, &Request::drains) ||
-                    (drained_at_ &&
-                     worker_->loop()->Now() - *drained_at_ < kUnbufferedPeriod),
+          .drains = std::ranges::any_of(requests_, &Request::drains),
           .removes_aged = !requests_.empty(),
           .merges_first = saved_last_,
           .lacks_space = no_space_ > 0,
@@ -301,7 +295,6 @@ void KeptHistory::AnswerRequests(bool all) {
   {
     const MutexLock lock(&mutex_);
     for (Request& request : std::exchange(requests_, {})) {
-      if (request.drains) drained_at_ = worker_->loop()->Now();
       (all || request.IsMetBy(kept.progress()) ? answered : requests_)
           .push_back(std::move(request));
     }

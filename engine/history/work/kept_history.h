@@ -71,9 +71,7 @@ class KeptHistory {
 
   // Removes the versions that are too old to be read but are still stored, as
   // far as the disk's space allows. It then calls `next`, perhaps on the
-  // worker. With `drains` it also merges the write buffer into the base run,
-  // and uses no buffer for some minutes, so that Strata 1.2 can read all
-  // versions after a downgrade.
+  // worker. With `drains` it also merges the write buffer into the base run.
   void Tidy(bool drains, std::function<void()> next);
 
   // --- work ---
@@ -144,7 +142,6 @@ class KeptHistory {
 
   mutable Mutex mutex_;
   std::vector<Request> requests_ GUARDED_BY(mutex_);
-  std::optional<Time> drained_at_ GUARDED_BY(mutex_);
   bool closed_ GUARDED_BY(mutex_) = false;
 
   // Whether the last step worked on a save, which copies versions from the key
