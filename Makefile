@@ -138,9 +138,8 @@ endif
 test-all: setup ## Every test and check, and the storage code with sanitizers.
 	@BAZEL='$(BAZEL)' tools/run_tests.py --all $(CALM) $(FLAGS)
 
-test-upgrade: setup programs ## Upgrades from the real previous releases, and back: ARGS='-k OnRaft'
+test-upgrade: setup programs ## Upgrades from the real previous release, and back: ARGS='-k OnRaft'
 	@releases=$$(BAZEL='$(BAZEL)' tools/previous_releases) && \
-	  /usr/bin/python3 -B tests/releases/upgrade/kept_test.py bazel-bin/cmd $$releases && \
 	  /usr/bin/python3 -B tests/releases/upgrade/upgrade_test.py bazel-bin/cmd $$releases $(ARGS)
 
 soak: setup ## Property tests, model tests and simulators on fresh seeds: MINUTES=30

@@ -10,8 +10,6 @@ import os
 import pathlib
 import subprocess
 import sys
-import tarfile
-import tempfile
 import threading
 import unittest
 
@@ -101,9 +99,6 @@ class Upgrade:
 
     def replace(self, member, programs, compress=False):
         self.assertIn(member.stop(PATIENCE_S), (0, -15), member.log_tail())
-        if ZSTD in member.flags and programs.name == "1.0.0":
-            member.flags.remove(ZSTD)
-            run("stratautl", "db", "rewrite", "--compression=none", f"--data-dir={member.data_dir}")
         member.flags += [ZSTD] * compress
         member.binary = str(programs / "stratad")
         member.start(PATIENCE_S)
@@ -155,8 +150,6 @@ class Upgrade:
 
     def check_kept_history(self):
         """Each mix of releases adds to it, compacts and purges. All members then list all of it."""
-        if self.release.name in ("1.0.0", "1.1.0"):
-            return
         writer = self.members[len(self.kept) % 3]
         if not self.kept:
             ctl(writer, "keep", "set", "--prefix=kept/", "--age=1d")
@@ -174,16 +167,10 @@ class Upgrade:
             lines = ctl(member, "history", "--prefix=kept/", "--made-by=ann", "-p", "-w", "json").splitlines()
             self.assertEqual(self.kept, [json.loads(line)["after"]["value"] for line in lines])
 
-    def prepare_downgrade(self):
-        if self.release.name == "1.0.0":
-            ctl(self.members[0], "limit", "remove", "--prefix=tenant/")
-            ctl(self.members[0], "put", "session", "--ignore-value", f"--lease={LEASE}")
-
     def there_and_back(self, leader_first):
         self.check()
         self.roll(NEW, leader_first)
         self.use_newer_features()
-        self.prepare_downgrade()
         self.roll(self.release, leader_first)
         self.check()
         self.load.finish()
@@ -218,21 +205,6 @@ class OnPostgres(Upgrade):
 
     def drain(self, member):
         """Any server takes writes, so there is nothing to transfer."""
-
-
-class ValuesInTheIndex(unittest.TestCase):
-    def test_release_1_3_reads_and_changes_such_a_store(self):
-        old, = (release / "stratautl" for release in RELEASES if release.name == "1.3.0")
-        store = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "ordered")
-        with tarfile.open(HERE.parents[1] / "releases/promises/testdata/format8.tar.xz") as packed:
-            packed.extractall(store.parent)
-        before = run("stratautl", "db", "export", store).splitlines()
-        run(old, "db", "put", "record/0001", "changed", f"--data-dir={store}")
-        for program in old, "stratautl":
-            run(program, "db", "check", store)
-            after = run(program, "db", "export", store).splitlines()
-            self.assertIn("changed", after[1])
-            self.assertEqual(before[:1] + before[2:], after[:1] + after[2:])
 
 
 class Recovery(unittest.TestCase):
