@@ -307,27 +307,25 @@ TEST_F(FaultsTest, ReleasedStoresInOneSearchPathHaveALeaderEach) {
   EXPECT_TRUE(connect("staging,public")->IsLeader().value());
 }
 
-TEST_F(FaultsTest, UpgradesReleasedTablesUnderTheirInstances) {
+TEST_F(FaultsTest, OnlyTheOwnerUpgradesReleasedTables) {
   CreateReleasedTables();
   server_.Sql(
       "CREATE PUBLICATION everything FOR ALL TABLES; "
       "CREATE ROLE guest LOGIN PASSWORD 'guest'; "
       "GRANT ALL ON ALL TABLES IN SCHEMA public TO guest");
-  const std::string released = "SELECT strata_append(ARRAY['old'::bytea])";
-  server_.Sql(released);
-  // A role that does not own the tables uses them as they are.
+  server_.Sql("SELECT strata_append(ARRAY['old'::bytea])");
+  // A role that does not own the tables cannot upgrade them.
   const Plugin guest =
       NewPostgresReplication(server_.conninfo() + " user=guest password=guest",
                              {.timeout = 60s, .leader_ttl = 1h});
-  EXPECT_EQ(Append(guest, {"guest"}), Status::Ok());
   EXPECT_THAT(guest->IsLeader().status(),
-              IsError(Code::kFailedPrecondition, "as the table's owner"));
+              IsError(Code::kFailedPrecondition, "as the tables' owner"));
   const Plugin owner = Connect();
   EXPECT_EQ(Append(owner, {"new"}), Status::Ok());
-  server_.Sql(released);
+  EXPECT_EQ(Append(guest, {"guest"}), Status::Ok());
   EXPECT_TRUE(guest->IsLeader().value());
   for (const Plugin& log : {guest, owner}) {
-    EXPECT_THAT(ReadAll(log), ElementsAre("old", "guest", "new", "old"));
+    EXPECT_THAT(ReadAll(log), ElementsAre("old", "new", "guest"));
   }
   EXPECT_EQ(server_.Sql("SELECT format, to_regproc('strata_write') "
                         "FROM strata_meta"),

@@ -87,18 +87,18 @@ Status Log::WithAppender(const std::function<Status(Session*)>& work) {
 
 Status Log::Write(std::span<const std::string_view> entries,
                   const std::string& array) {
+  if (!appender_.has_write_function()) {
+    appender_.Close();  // a new session may find the tables upgraded
+    return FailedPreconditionError(
+        "this role cannot call the log's write function; start one instance "
+        "as the tables' owner, which adds it, or grant EXECUTE on it");
+  }
   const Deadline start = Now();
-  const StatusOr<Rows> rows = appender_.Run(
-      appender_.has_write_function() ? sql_.append : sql_.append_and_notify,
-      {array});
+  const StatusOr<Rows> rows = appender_.Run(sql_.append, {array});
   STRATA_RETURN_IF_ERROR(rows.status());
   if (rows->Number(0, kBatchNeedsProof) != 0 &&
       !appender_.unconfirmed().empty()) {
     return UnconfirmedError(appender_.unconfirmed());
-  }
-  if (rows->IsNull(0, kPrevious)) {
-    Announce(kIndexMax);
-    return Status::Ok();
   }
   OwnBatch batch = {
       .previous = {rows->Number(0, kPrevious), rows->Number(0, kPreviousAt)},

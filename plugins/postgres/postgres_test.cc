@@ -450,7 +450,7 @@ TEST_F(PostgresTest, ExplainsLoginsAndPrivileges) {
   EXPECT_THAT(error(app + " dbname=closed"),
               IsError(Code::kUnavailable, "allows connections again"));
   Sql("GRANT SELECT, INSERT, UPDATE, DELETE "
-      "ON @_meta, @_log, @_snapshot, @_leader TO app");
+      "ON @_meta, @_log, @_snapshot, @_leader, @_alive TO app");
   const Plugin log = Connect(app);
   EXPECT_EQ(Append(log, {"a"}), Status::Ok());
   EXPECT_EQ(Store(log, 1, "state"), Status::Ok());

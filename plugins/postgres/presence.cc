@@ -10,6 +10,13 @@ namespace {
 
 constexpr int kRenewalsPerTtl = 4;
 
+Status NoAliveTableError(const std::string& name) {
+  return FailedPreconditionError(
+      "this role cannot use the table " + name +
+      "_alive; start one instance as the tables' owner, which adds it, or "
+      "grant SELECT, INSERT, UPDATE and DELETE on it");
+}
+
 }  // namespace
 
 StatusOr<std::string> Presence::InstanceId(Session* session) {
@@ -25,10 +32,15 @@ StatusOr<std::string> Presence::InstanceId(Session* session) {
 StatusOr<bool> Presence::IsLeader() {
   const std::lock_guard lock(mutex_);
   STRATA_RETURN_IF_ERROR(elector_.Connect());
+  if (!elector_.has_alive_table()) {
+    if (HasPassed(next_repair_)) {
+      next_repair_ = DeadlineAfter(database_->options.timeout);
+      elector_.Close();  // a new session may find the tables upgraded
+    }
+    return NoAliveTableError(database_->options.name);
+  }
   STRATA_ASSIGN_OR_RETURN(const std::string id, InstanceId(&elector_));
-  STRATA_ASSIGN_OR_RETURN(
-      const uint64_t server_start,
-      elector_.has_alive_table() ? Claim(id) : ClaimAsReleased(id));
+  STRATA_ASSIGN_OR_RETURN(const uint64_t server_start, Claim(id));
   STRATA_RETURN_IF_ERROR(CheckNoFailover(server_start));
   return leads_.load();
 }
@@ -44,8 +56,8 @@ StatusOr<Timestamp> Presence::ReadClock() {
 }
 
 // Two instances may claim at once. The one with the higher ID then gives way.
-// An instance that uses NAME_leader cannot see the others, so all give way to
-// it.
+// An instance of 1.4.0 whose role cannot use NAME_alive leads through
+// NAME_leader. It cannot see the others, so all give way to it.
 StatusOr<uint64_t> Presence::Claim(const std::string& id) {
   const Statements& sql = database_->sql;
   STRATA_ASSIGN_OR_RETURN(const Rows found, elector_.Run(sql.find_leader));
@@ -65,19 +77,6 @@ StatusOr<uint64_t> Presence::Claim(const std::string& id) {
     elector_.Run(sql.delete_expired).status().IgnoreError();
   }
   return found.Number(0, 1);
-}
-
-StatusOr<uint64_t> Presence::ClaimAsReleased(const std::string& id) {
-  const StatusOr<Rows> claim =
-      elector_.Run(database_->sql.claim_leadership, {id});
-  if (elector_.sqlstate() == kNoReplicaIdentity && HasPassed(next_repair_)) {
-    next_repair_ = DeadlineAfter(database_->options.timeout);
-    elector_
-        .Close();  // a new session repairs the tables, or finds them repaired
-  }
-  STRATA_RETURN_IF_ERROR(claim.status());
-  leads_ = claim->Number(0, 0) != 0;
-  return claim->Number(0, 1);
 }
 
 // Behind a pooler, a failover need not break a connection.
@@ -122,9 +121,7 @@ void Presence::Leave() {
   const std::scoped_lock lock(mutex_, id_mutex_);
   const bool led = leads_.exchange(false);
   if (has_announced_.exchange(false) || led) {
-    const Statements& sql = database_->sql;
-    elector_.RunAfterStop(
-        elector_.has_alive_table() ? sql.leave : sql.release_leadership, {id_});
+    elector_.RunAfterStop(database_->sql.leave, {id_});
   }
   elector_.Close();
 }

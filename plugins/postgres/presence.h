@@ -34,9 +34,8 @@ class Presence {
 
  private:
   StatusOr<std::string> InstanceId(Session* session);
-  // Both return the time at which the server has started.
+  // Returns the time at which the server has started.
   StatusOr<uint64_t> Claim(const std::string& id);
-  StatusOr<uint64_t> ClaimAsReleased(const std::string& id);
   Status CheckNoFailover(uint64_t server_start);
 
   Database* const database_;

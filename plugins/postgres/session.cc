@@ -132,8 +132,8 @@ Status Session::SetUp() {
   return Status::Ok();
 }
 
-// Only the owner of the tables upgrades them. If that fails, the session uses
-// them as they are, and the next one tries again.
+// Only the owner of the tables upgrades them. If that fails, the session can
+// still read them, and the next one tries again.
 Status Session::Upgrade() {
   const Statements& sql = database_->sql;
   STRATA_ASSIGN_OR_RETURN(Rows state, connection_.Run(sql.upgrade_state));

@@ -159,7 +159,7 @@ constexpr std::string_view kHasKeep = R"(
 EXISTS (SELECT FROM pg_trigger
          WHERE tgrelid = '"{name}_snapshot"'::regclass AND tgname = 'keep'))";
 
-// NAME_append is for instances of an earlier release, which rely on NOTIFY.
+// 1.4.0 needs NAME_leader and the trigger `keep`.
 constexpr std::string_view kCreateTables = R"(
 SET LOCAL lock_timeout = '1s';
 CREATE TABLE "{name}_meta" (
@@ -186,18 +186,6 @@ CREATE TABLE "{name}_leader" (
   expires_at timestamptz NOT NULL);
 ALTER TABLE "{name}_leader" REPLICA IDENTITY FULL;
 INSERT INTO "{name}_leader" VALUES (NULL, '-infinity', '-infinity');
-CREATE OR REPLACE FUNCTION "{name}_append"(entries bytea[]) RETURNS void
-LANGUAGE plpgsql AS $$
-BEGIN
-  PERFORM FROM "{name}_meta" WHERE format = {format} FOR UPDATE;
-  IF NOT FOUND THEN
-    RAISE undefined_object USING MESSAGE = '{name}_meta has changed';
-  END IF;
-  INSERT INTO "{name}_log"
-    SELECT {last} + n, now(), e
-      FROM unnest(entries) WITH ORDINALITY AS batch (e, n);
-  NOTIFY "{name}";
-END $$;
 {create_write};
 {create_alive};
 {create_keep})";
@@ -234,10 +222,6 @@ SELECT set_config('search_path', relnamespace::regnamespace::text, true)
 constexpr std::string_view kAppend = R"(
 SELECT previous, previous_at, now(), {has_standbys}
   FROM "{name}_write"($1::bytea[]) WHERE {durably})";
-
-constexpr std::string_view kAppendAndNotify = R"(
-SELECT NULL::bigint, NULL::timestamptz, now(), {has_standbys}
-  FROM "{name}_append"($1::bytea[]) WHERE {durably})";
 
 // A statement commits when the protocol's Sync message, or a COMMIT, arrives.
 // An instance that stalls just before that keeps its locks. An upload holds
@@ -321,22 +305,6 @@ constexpr std::string_view kDeleteExpired = R"(
 DELETE FROM "{name}_alive" WHERE (expires_at, instance) IN (
   SELECT expires_at, instance FROM "{name}_alive" WHERE expires_at < now()
      FOR UPDATE SKIP LOCKED))";
-
-// For tables without NAME_alive.
-constexpr std::string_view kClaimLeadership = R"(
-WITH claim AS (
-UPDATE "{name}_leader"
-   SET instance = $1, renewed_at = clock_timestamp(),
-       expires_at = clock_timestamp() + interval '{leader_ttl_ms} ms'
- WHERE {durably} AND (instance = $1
-    OR clock_timestamp() NOT BETWEEN renewed_at AND expires_at)
-RETURNING true)
-SELECT EXISTS (SELECT FROM claim), pg_postmaster_start_time())";
-
-constexpr std::string_view kReleaseLeadership = R"(
-UPDATE "{name}_leader" SET instance = NULL, expires_at = '-infinity'
- WHERE instance = $1
-   AND (SELECT set_config('synchronous_commit', 'off', true) IS NOT NULL))";
 
 constexpr std::string_view kNewestSnapshot = R"(
 SELECT log_index, upload FROM "{name}_snapshot"
@@ -498,7 +466,6 @@ Statements::Statements(const PostgresOptions& options)
       set_identities{SetIdentity("leader", options),
                      SetIdentity("meta", options)},
       append(Expand(kAppend, options)),
-      append_and_notify(Expand(kAppendAndNotify, options)),
       head(Expand(kHead, options)),
       prove(Expand(kProve, options)),
       read(Expand(kRead, options)),
@@ -509,8 +476,6 @@ Statements::Statements(const PostgresOptions& options)
       announce(Expand(kAnnounce, options)),
       leave(Expand(kLeave, options)),
       delete_expired(Expand(kDeleteExpired, options)),
-      claim_leadership(Expand(kClaimLeadership, options)),
-      release_leadership(Expand(kReleaseLeadership, options)),
       begin_upload(Expand(kBeginUpload, options)),
       begin_download(Expand(kBeginDownload, options)),
       newest_snapshot(Expand(kNewestSnapshot, options)),

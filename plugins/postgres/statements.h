@@ -40,8 +40,6 @@ struct Statements {
   // entries -> the index before them, its appended_at, their appended_at,
   // whether there are synchronous standbys
   std::string append;
-  // The same without the write function. The first two columns are NULL.
-  std::string append_and_notify;
   // index -> the last index, appended_at of the given index, whether there are
   // synchronous standbys, whether the server is read-only
   std::string head;
@@ -64,8 +62,6 @@ struct Statements {
   std::string announce;
   std::string leave;  // id
   std::string delete_expired;
-  std::string claim_leadership;    // id -> whether it leads, the server's start
-  std::string release_leadership;  // id
 
   std::string begin_upload;     // a script
   std::string begin_download;   // a script

@@ -42,7 +42,7 @@ def announce_as_released(database, log_name):
         for _ in range(8):
             checksum = checksum >> 1 ^ (0x82f63b78 if checksum & 1 else 0)
     entry = (checksum ^ 0xffffffff).to_bytes(4, "little") + body
-    database.sql(f"SELECT {log_name}_append(ARRAY['\\x{entry.hex()}'::bytea])")
+    database.sql(f"SELECT {log_name}_write(ARRAY['\\x{entry.hex()}'::bytea])")
 
 
 class Instance(server.Server):
