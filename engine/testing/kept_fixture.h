@@ -206,7 +206,7 @@ class KeptTest : public ::testing::Test {
     std::map<std::string, std::string> hidden;
     WhileClosed([&](const View& view, Batch* batch) {
       const std::string key_b(1, keep::kProgressRow);
-      const std::string row = **view.Get(Table::kKept, key_b);
+      const std::string row(**view.Get(Table::kKept, key_b));
       keep::Progress stored = *keep::DecodeRow<keep::Progress>(key_b, row);
       keep::Progress whole = *keep::ReadProgress(view);
       whole.unchecked = true;
