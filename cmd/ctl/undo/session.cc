@@ -19,12 +19,15 @@
 #include "cmd/history/undo_printer.h"
 #include "cmd/utl/common/progress.h"
 #include "extras/kubernetes/manifest_printer.h"
-#include "library/db/undo/purge_check.h"
+#include "library/db/undo/driver.h"
 
 namespace strata::ctl::undo {
 namespace {
 
-class Session {
+using history::kExitIncomplete;
+
+// An undo whose plan is in a file.
+class Session final : public strata::undo::Steps {
  public:
   Session(Context* context, Cluster cluster, const SessionOptions& options)
       : context_(*context),
@@ -158,7 +161,8 @@ class Session {
                                 "auto")};
   }
 
-  bool is_atomic() const { return atomic_->obstacle().empty(); }
+  const std::string& obstacle() const override { return atomic_->obstacle(); }
+  bool is_atomic() const { return obstacle().empty(); }
 
   Status LoadPlan() {
     ASSIGN_OR_RETURN(counts_, CountChanges(*plan_));
@@ -166,7 +170,7 @@ class Session {
   }
 
   // The new plan takes the old one's place only when it is complete.
-  Status Replan() {
+  Status Replan() override {
     PlanRequest request = options_.request;
     request.path += ".new";
     if (std::exchange(request.before_deletion, false))
@@ -176,13 +180,6 @@ class Session {
     RETURN_IF_ERROR(plan->MoveTo(context_.env, path_));
     plan_ = std::move(plan);
     return LoadPlan();
-  }
-
-  Status CheckAtomic() const {
-    if (is_atomic() || !plan_->header().must_be_atomic) return Status::Ok();
-    return FailedPreconditionError("the undo cannot be atomic, because " +
-                                   atomic_->obstacle() +
-                                   "; nothing was written");
   }
 
   Status Show() {
@@ -218,22 +215,6 @@ class Session {
     return Status::Ok();
   }
 
-  line::Outcome Ask(std::string_view question) {
-    line::Outcome answer = Confirm(context_, question);
-    const PlanHeader& header = plan_->header();
-    if (answer.exit_code() != 0 || options_.resume || !header.origin.empty())
-      return answer;
-    strata::undo::PurgeCheck purges(cluster_.db(), Revision(header.revision));
-    for (ChangeReader reader = plan_->Remaining(); !reader.done();) {
-      ASSIGN_OR_RETURN(const Change change, reader.Next());
-      if (!strata::undo::IsPut(change.action)) continue;
-      const Status known = purges.Check(change.key, Revision(header.target));
-      if (known.code() == Code::kAborted) return {known, kExitNotWritten};
-      RETURN_IF_ERROR(known);
-    }
-    return {};
-  }
-
   // As Db::Undo does, for a plan that nobody sees before it is applied.
   Status CheckEmptyPast() const {
     const PlanHeader& header = plan_->header();
@@ -241,53 +222,89 @@ class Session {
         header.time.empty() || header.target != 1 ||
         counts_.by_action[static_cast<size_t>(Action::kDelete)] == 0)
       return Status::Ok();
-    return InvalidArgumentError(
-        "that time is before the first write, so the undo would delete all "
-        "selected keys; if that is meant, undo with --to 1");
+    return strata::undo::EmptyPastError("undo with --to 1");
   }
 
   line::Outcome ShowAndApply() {
     atomic_.emplace(&cluster_, plan_->header().by);
     RETURN_IF_ERROR(LoadPlan());
-    RETURN_IF_ERROR(CheckAtomic());
-    RETURN_IF_ERROR(CheckEmptyPast());
-    const bool atomic = is_atomic() && counts_.writes > 0;
-    // A plan that nobody confirms may be replaced, so it is shown at the end.
-    const bool may_replan = atomic && options_.yes && !options_.dry_run &&
-                            !options_.resume &&
-                            options_.request.archive.url.empty();
-    if (!may_replan) RETURN_IF_ERROR(Show());
+    const Status driven =
+        strata::undo::Drive(cluster_.db(), this, HowToDrive());
+    if (failure_) return *failure_;
+    RETURN_IF_ERROR(driven);
     if (options_.request.for_kubectl) return PrintManifests();
     if (options_.dry_run) return {};
-    line::Outcome outcome;
-    if (!options_.yes && counts_.writes > 0)
-      outcome = Ask("Apply these changes?");
-    if (outcome.exit_code() == 0 && counts_.writes > 0 &&
-        (!options_.yes || options_.resume)) {
-      const Status safe = RecheckObjects(&cluster_, *plan_);
-      if (safe.code() == Code::kAborted) return {safe, kExitNotWritten};
-      RETURN_IF_ERROR(safe);
-    }
-    if (outcome.exit_code() == 0 &&
-        (counts_.writes + counts_.left_different > 0 || plan_->started())) {
-      stage_ = Stage::kWriting;
-      if (counts_.writes > 0)
-        *context_.err << "If this is interrupted, " << ResumeAdvice() << "\n";
-      outcome = atomic ? ApplyAtomically(may_replan) : ApplyByKey();
-    }
-    if (outcome.exit_code() != 0) return outcome;
     if (plan_->header().leaves_objects)
-      return {history::ObjectsLeftError(), kExitNotWritten};
-    if (!plan_->header().has_gap) return outcome;
+      return {history::ObjectsLeftError(), kExitIncomplete};
+    if (!plan_->header().has_gap) return {};
     return {Status(Code::kAborted,
                    "the keys whose past is unknown were left as they are; all "
                    "others are restored"),
-            kExitNotWritten};
+            kExitIncomplete};
   }
 
-  line::Outcome ApplyAtomically(bool may_replan) {
-    std::function<Status()> replan;
-    if (may_replan) replan = [this] { return Replan(); };
+  strata::undo::DriveOptions HowToDrive() const {
+    const PlanHeader& header = plan_->header();
+    const bool is_fresh = !options_.resume && header.origin.empty();
+    return {.dry_run = options_.dry_run || options_.request.for_kubectl,
+            .asks = !options_.yes && counts_.writes > 0,
+            .can_replan = is_fresh,
+            .tries_atomic = counts_.writes > 0,
+            .must_be_atomic = header.must_be_atomic,
+            .past = Revision(is_fresh ? header.target : 0),
+            .planned = Revision(header.revision)};
+  }
+
+  // Stops the driver if `outcome` is a failure, and remembers its exit status.
+  Status StopIfFailed(line::Outcome outcome) {
+    if (outcome.exit_code() == 0) return Status::Ok();
+    failure_ = std::move(outcome);
+    return Status(Code::kCanceled, "the undo has stopped");
+  }
+
+  Status StopIfAborted(const Status& status) {
+    if (status.code() != Code::kAborted) return status;
+    return StopIfFailed({status, kExitIncomplete});
+  }
+
+  // A plan that may be replaced is shown after its write.
+  Status Announce(bool may_change) override {
+    RETURN_IF_ERROR(CheckEmptyPast());
+    return may_change ? Status::Ok() : Show();
+  }
+
+  Status Ask(Question question) override {
+    return StopIfFailed(Confirm(context_, question == Question::kApply
+                                              ? "Apply these changes?"
+                                              : "Apply them anyway?"));
+  }
+
+  Status ForEachPut(
+      const std::function<Status(const std::string&)>& visit) override {
+    for (ChangeReader reader = plan_->Remaining(); !reader.done();) {
+      ASSIGN_OR_RETURN(const Change change, reader.Next());
+      if (strata::undo::IsPut(change.action))
+        RETURN_IF_ERROR(visit(change.key));
+    }
+    return Status::Ok();
+  }
+
+  Status EndForPurge(const std::string& /*key*/, const Status& error) override {
+    return StopIfAborted(error);
+  }
+
+  StatusOr<bool> BeginWriting() override {
+    if (counts_.writes > 0 && (!options_.yes || options_.resume))
+      RETURN_IF_ERROR(StopIfAborted(RecheckObjects(&cluster_, *plan_)));
+    if (counts_.writes + counts_.left_different == 0 && !plan_->started())
+      return false;
+    stage_ = Stage::kWriting;
+    if (counts_.writes > 0)
+      *context_.err << "If this is interrupted, " << ResumeAdvice() << "\n";
+    return true;
+  }
+
+  Status WriteWhole(const std::function<Status()>& replan) override {
     const Status written = atomic_->Write(options_.resume, replan);
     if (!shown_) {
       const Status shown = Show();
@@ -297,21 +314,21 @@ class Session {
     } else if (!is_atomic()) {
       printer_->NotAtomic(atomic_->obstacle());
     }
-    if (!written.ok()) return Conclude(written);
-    if (!is_atomic()) {
-      stage_ = Stage::kShowing;
-      RETURN_IF_ERROR(CheckAtomic());
-      if (!options_.yes) {
-        line::Outcome answer = Ask("Apply them anyway?");
-        if (answer.exit_code() != 0) return answer;
-      }
-      stage_ = Stage::kWriting;
-      return ApplyByKey();
-    }
+    if (!written.ok()) return StopIfFailed(Conclude(written));
+    if (!is_atomic()) stage_ = Stage::kShowing;
+    return Status::Ok();
+  }
+
+  Status FinishWhole() override {
     const Status finished =
         atomic_->Finish(plan_.get(), std::bind_front(&Session::Report, this));
-    if (finished.code() == Code::kAborted) return {finished, kExitNotWritten};
-    return Conclude(finished);
+    if (finished.code() == Code::kAborted) return StopIfAborted(finished);
+    return StopIfFailed(Conclude(finished));
+  }
+
+  Status WriteByKey() override {
+    stage_ = Stage::kWriting;
+    return StopIfFailed(ApplyByKey());
   }
 
   line::Outcome ApplyByKey() {
@@ -324,7 +341,7 @@ class Session {
     }
     SurvivalCheck survivors(plan_->header().intent_root);
     if (!plan_->finished()) RETURN_IF_ERROR(survivors.AddEarlier(*plan_));
-    line::Outcome outcome = Conclude(WriteByKey(&survivors));
+    line::Outcome outcome = Conclude(ApplyWithProgress(&survivors));
     if (!plan_->finished()) return outcome;
     const auto deleted = survivors.FindDeleted(cluster_.db());
     RETURN_IF_ERROR(deleted.status().WithContext(
@@ -335,10 +352,10 @@ class Session {
     return {Status(Code::kAborted,
                    "some objects were deleted again; stop what deletes them, "
                    "restart kube-controller-manager, and repeat the undo"),
-            kExitNotWritten};
+            kExitIncomplete};
   }
 
-  Status WriteByKey(SurvivalCheck* survivors) {
+  Status ApplyWithProgress(SurvivalCheck* survivors) {
     uint64_t keys = 0;
     for (const Action action :
          {Action::kCreate, Action::kChange, Action::kDelete})
@@ -380,7 +397,7 @@ class Session {
                                             " whose old version has expired "
                                             "and that you may want to delete") +
                    "); a new undo shows what still differs"),
-        kExitNotWritten};
+        kExitIncomplete};
   }
 
   Context& context_;
@@ -392,6 +409,7 @@ class Session {
   std::unique_ptr<Plan> plan_;
   Counts counts_;
   std::optional<AtomicJob> atomic_;
+  std::optional<line::Outcome> failure_;  // of the step that stopped the driver
   bool shown_ = false;
   std::atomic<Stage> stage_ = Stage::kPlanning;
   std::atomic<bool> interrupted_ = false;

@@ -7,9 +7,6 @@
 
 namespace strata::ctl::undo {
 
-// The exit status when the undo finished, but could not write some keys.
-inline constexpr auto kExitNotWritten = static_cast<line::Exit>(7);
-
 struct SessionOptions {
   PlanRequest request = {};
   bool resume = false;  // request.path exists; the rest of it is unused

@@ -9,8 +9,8 @@
 #include "base/shortage.h"
 #include "library/db/undo/applier.h"
 #include "library/db/undo/atomic_write.h"
+#include "library/db/undo/driver.h"
 #include "library/db/undo/key_planner.h"
-#include "library/db/undo/purge_check.h"
 #include "strata/db.h"
 
 namespace strata {
@@ -38,7 +38,8 @@ UndoOutcome OutcomeOf(Fate fate) {
   }
 }
 
-class DbJob final : public Job {
+// An undo whose plan is in memory.
+class DbJob final : public Job, public Steps {
  public:
   DbJob(Db* db, const UndoOptions& options) : db_(*db), options_(options) {}
 
@@ -46,13 +47,16 @@ class DbJob final : public Job {
     result_.to = to;
     time_ = time;
     RETURN_IF_ERROR(Plan());
-    RETURN_IF_ERROR(CheckAtomic());
-    if (options_.dry_run) return std::move(result_);
-    RETURN_IF_ERROR(Confirm());
-    if (!result_.conflicts.empty()) return std::move(result_);
-    if (result_.atomic) RETURN_IF_ERROR(WriteAtomically());
-    if (!result_.atomic && result_.conflicts.empty())
-      RETURN_IF_ERROR(WriteByKey());
+    RETURN_IF_ERROR(
+        Drive(&db_, this,
+              {.dry_run = options_.dry_run,
+               .asks = options_.confirm != nullptr,
+               .tries_atomic = options_.atomic != false,
+               .must_be_atomic = options_.atomic == true,
+               .atomic_advice = ". Select fewer keys, raise that limit, or "
+                                "leave out `atomic` (--atomic)",
+               .past = to,
+               .planned = result_.from}));
     return std::move(result_);
   }
 
@@ -128,59 +132,56 @@ class DbJob final : public Job {
                               details_[i].lease, details_[i].deadline,
                               details_[i].guard});
     }
-    return write_.Prepare(std::move(plan));
+    RETURN_IF_ERROR(write_.Prepare(std::move(plan)));
+    result_.atomic = obstacle().empty();
+    return Status::Ok();
   }
 
-  Status Confirm() {
-    if (options_.confirm == nullptr) return Status::Ok();
-    if (options_.confirm(result_)) return FindPurged();
+  const std::string& obstacle() const override { return write_.obstacle(); }
+
+  Status Ask(Question /*question*/) override {
+    if (options_.confirm(result_)) return Status::Ok();
     return Status(Code::kCanceled,
                   "the undo was not confirmed; nothing was written");
   }
 
-  Status FindPurged() {
-    PurgeCheck purges(&db_, result_.from);
-    for (UndoChange& change : result_.changes) {
-      Status known = IsPut(change.action) ? purges.Check(change.key, result_.to)
-                                          : Status::Ok();
-      if (known.ok()) continue;
-      if (known.code() != Code::kAborted) return known;
-      change.outcome = UndoOutcome::kConflict;
-      result_.conflicts = {change.key};
-      result_.complete = false;
-      break;
+  Status ForEachPut(
+      const std::function<Status(const std::string&)>& visit) override {
+    for (const UndoChange& change : result_.changes) {
+      if (IsPut(change.action)) RETURN_IF_ERROR(visit(change.key));
     }
     return Status::Ok();
   }
 
-  Status CheckAtomic() {
-    result_.atomic = options_.atomic != false && write_.obstacle().empty();
-    if (result_.atomic || options_.atomic != true) return Status::Ok();
-    return FailedPreconditionError(
-        "the undo cannot be atomic, because " + write_.obstacle() +
-        "; nothing was written. Select fewer keys, raise that limit, or leave "
-        "out `atomic` (--atomic)");
-  }
-
-  Status WriteAtomically() {
-    std::function<Status()> replan;
-    if (options_.confirm == nullptr) replan = [this] { return Plan(); };
-    ASSIGN_OR_RETURN(AtomicWrite::Outcome done, write_.Commit(replan));
-    RETURN_IF_ERROR(CheckAtomic());
-    // The store has refused the plan as one transaction. The caller has
-    // confirmed only an atomic undo, so ask it to confirm one in several
-    // transactions.
-    if (!result_.atomic) return Confirm();
-    for (size_t i = 0; i < done.fates.size(); ++i)
-      result_.changes[i].outcome = OutcomeOf(done.fates[i]);
-    result_.written = std::ranges::count(done.fates, Fate::kWritten);
-    result_.complete = result_.complete && done.committed;
-    result_.revision = done.revision;
-    result_.conflicts = std::move(done.conflicts);
+  Status EndForPurge(const std::string& key, const Status& /*error*/) override {
+    for (UndoChange& change : result_.changes) {
+      if (IsPut(change.action) && change.key == key)
+        change.outcome = UndoOutcome::kConflict;
+    }
+    result_.conflicts = {key};
+    result_.complete = false;
     return Status::Ok();
   }
 
-  Status WriteByKey() {
+  Status WriteWhole(const std::function<Status()>& replan) override {
+    ASSIGN_OR_RETURN(whole_, write_.Commit(replan));
+    result_.atomic = obstacle().empty();
+    return Status::Ok();
+  }
+
+  Status Replan() override { return Plan(); }
+
+  Status FinishWhole() override {
+    for (size_t i = 0; i < whole_.fates.size(); ++i)
+      result_.changes[i].outcome = OutcomeOf(whole_.fates[i]);
+    result_.written = std::ranges::count(whole_.fates, Fate::kWritten);
+    result_.complete = result_.complete && whole_.committed;
+    result_.revision = whole_.revision;
+    result_.conflicts = std::move(whole_.conflicts);
+    return Status::Ok();
+  }
+
+  Status WriteByKey() override {
     Status applied = ApplyChanges(&db_, this,
                                   {.max_ops = SIZE_MAX,
                                    .max_bytes = kLibraryTxnBytes,
@@ -196,15 +197,11 @@ class DbJob final : public Job {
         std::to_string(result_.from.value()) + " to reverse it");
   }
 
-  // A time may select the empty store by mistake, as "10m" does in a store that
-  // is five minutes old. That is harmless only if the caller sees the plan.
   Status CheckDelete() const {
     if (!time_ || result_.to > Revision(1) || options_.dry_run ||
         options_.confirm != nullptr)
       return Status::Ok();
-    return InvalidArgumentError(
-        "that time is before the first write, so the undo would delete all "
-        "selected keys; if that is meant, undo to the revision 1");
+    return EmptyPastError("undo to the revision 1");
   }
 
   Status Add(Change change) {
@@ -232,6 +229,7 @@ class DbJob final : public Job {
   const UndoOptions& options_;
   std::optional<Timestamp> time_;  // if that has selected the revision
   AtomicWrite write_{&db_};
+  AtomicWrite::Outcome whole_;
   UndoResult result_;
   std::vector<Details> details_;  // one for each of result_.changes
   uint64_t bytes_ = 0;
