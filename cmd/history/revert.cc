@@ -251,11 +251,11 @@ class RevertRun {
       if (options_.dry_run || !WritesKey(change) ||
           change.outcome == UndoOutcome::kWritten)
         continue;
-      out << "Not written: " << NameText(change.key)
-          << (change.outcome == UndoOutcome::kNone
-                  ? " (the revert has stopped)\n"
-                  : " (it, or an object that may refer to it, has changed "
-                    "since the plan was made)\n");
+      out << NotWrittenLine(NameText(change.key),
+                            change.outcome == UndoOutcome::kNone
+                                ? "the revert has stopped"
+                                : "it, or an object that may refer to it, has "
+                                  "changed since the plan was made");
     }
     if (first_ != Revision() && first_ != done.revision) {
       // Other clients' writes may be between these revisions, so a revert of

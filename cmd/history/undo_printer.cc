@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/format.h"
 
 namespace strata::history {
 
@@ -13,8 +14,25 @@ Advice Advice::Of(const std::string& reason) {
   return {reason.substr(0, end), reason.substr(end + 1)};
 }
 
-std::string Advice::Text() const {
-  return " (" + why + ")" + (command.empty() ? "" : "\n          " + command);
+std::string ChangeText(std::string_view word, std::string_view key,
+                       UndoAction action, const std::string& detail) {
+  std::string text = Format("  {}  {}", word, key);
+  if (action == UndoAction::kLock) text += " (a lock or an election)";
+  if (action == UndoAction::kUnknown) text += Format(" ({})", detail);
+  if (action == UndoAction::kLeave || action == UndoAction::kControlled) {
+    const Advice advice = Advice::Of(detail);
+    text += Format(" ({})", advice.why);
+    if (!advice.command.empty()) text += "\n          " + advice.command;
+  }
+  return text;
+}
+
+std::string NotWrittenLine(std::string_view key, std::string_view why) {
+  return Format("Not written: {} ({})\n", key, why);
+}
+
+std::string RestoredText(uint64_t keys) {
+  return Format("Restored {} {}.", keys, keys == 1 ? "key" : "keys");
 }
 
 Status PrintChanges(std::span<const UndoChange> changes,
@@ -23,17 +41,16 @@ Status PrintChanges(std::span<const UndoChange> changes,
   std::ostream& out = *screen.out;
   const Palette palette = PaletteFor(screen, "auto");
   for (const UndoChange& change : changes) {
-    out << "  " << UndoActionName(change.action) << "  "
-        << NameText(change.key);
-    if (!change.gap.empty()) out << " (" << change.gap << ")";
-    if (!change.reason.empty()) out << Advice::Of(change.reason).Text();
-    out << "\n";
+    out << ChangeText(UndoActionName(change.action), NameText(change.key),
+                      change.action,
+                      change.gap.empty() ? change.reason : change.gap)
+        << "\n";
     if (values == nullptr || !WritesKey(change)) continue;
     RETURN_IF_ERROR(
         PrintPatch(change.before, change.after, *values, palette, &out));
   }
   for (const std::string& key : locks)
-    out << "  skip    " << NameText(key) << " (a lock or an election)\n";
+    out << ChangeText("skip  ", NameText(key), UndoAction::kLock, "") << "\n";
   out << std::ranges::count_if(changes, WritesKey) << " to write\n"
       << std::flush;
   return Status::Ok();

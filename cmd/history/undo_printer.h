@@ -1,14 +1,17 @@
 #pragma once
 
+#include <cstdint>
 #include <nlohmann/json.hpp>
 #include <span>
+#include <string>
+#include <string_view>
 
 #include "base/cli/outcome.h"
 #include "base/status.h"
 #include "cmd/history/show.h"
 #include "strata/undo.h"
 
-// The changes in a result of Db::Undo or Db::Revert.
+// Prints the plans and results of undo and revert, for both programs.
 namespace strata::history {
 
 // Some keys are not as they were asked to be.
@@ -35,7 +38,6 @@ inline Status ObjectsLeftError() {
 // The lines of UndoChange::reason. The second is optional.
 struct Advice {
   static Advice Of(const std::string& reason);
-  std::string Text() const;  // follows the key
 
   std::string why = {};
   std::string command = {};
@@ -44,6 +46,18 @@ struct Advice {
 inline bool WritesKey(const UndoChange& change) {
   return change.action <= UndoAction::kDelete;
 }
+
+// These two take a key as it is to be shown.
+
+// A plan's entry, without its last newline. `word` names the action, and
+// `detail` is the UndoChange::gap or UndoChange::reason of an action that has
+// one.
+std::string ChangeText(std::string_view word, std::string_view key,
+                       UndoAction action, const std::string& detail);
+std::string NotWrittenLine(std::string_view key, std::string_view why);
+
+// "Restored 2 keys."
+std::string RestoredText(uint64_t keys);
 
 // A line for each, and their count. With `values`, also the patches.
 Status PrintChanges(std::span<const UndoChange> changes,

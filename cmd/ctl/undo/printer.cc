@@ -121,8 +121,7 @@ class TextPrinter : public Printer {
 
   void NotWritten(const Change& change, Fate fate) override {
     if (fate == Fate::kPending && IsWrite(change.action)) return;
-    out_ << "Not written: " << KeyText(change) << " ("
-         << WordsOf(change, fate).text << ")\n"
+    out_ << history::NotWrittenLine(KeyText(change), WordsOf(change, fate).text)
          << std::flush;
   }
 
@@ -132,8 +131,7 @@ class TextPrinter : public Printer {
       // Until the plan is finished, a write may lack only its response.
       if (plan.finished()) out_ << "Nothing was written.\n";
     } else if (plan.started()) {
-      out_ << "Restored " << done.written
-           << (done.written == 1 ? " key" : " keys") << ".";
+      out_ << history::RestoredText(done.written);
       // Without that option, the undo would also take back all later edits.
       if (plan.header().only_deleted) {
         out_ << "\n";
@@ -161,16 +159,12 @@ class TextPrinter : public Printer {
         ++unlisted;
         continue;
       }
-      out_ << "  " << kActionWords[action].column << "  " << KeyText(change);
+      out_ << history::ChangeText(kActionWords[action].column, KeyText(change),
+                                  change.action, change.value);
       if (change.action == Action::kLeaseGone) {
         out_ << " (lease " << LeaseText(change.lease) << " is gone)";
       }
       if (change.action == Action::kExpired) out_ << " (it has expired)";
-      if (change.action == Action::kLock) out_ << " (a lock or an election)";
-      if (change.action == Action::kUnknown)
-        out_ << " (" << change.value << ")";
-      if (strata::undo::HasReason(change.action))
-        out_ << history::Advice::Of(change.value).Text();
       if (IsLeftDifferent(change)) out_ << "; the current value stays";
       out_ << "\n";
       if (patches.current == nullptr || !IsWrite(change.action)) continue;

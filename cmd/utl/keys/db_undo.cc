@@ -78,8 +78,8 @@ Status PrintUndoPlan(const Context& context, const UndoArguments& arguments,
 void PrintUndoOutcome(std::ostream& out, const UndoResult& done) {
   for (const UndoChange& change : done.changes) {
     if (change.outcome <= UndoOutcome::kWritten) continue;
-    out << "Not written: " << history::NameText(change.key) << " ("
-        << UndoOutcomeName(change.outcome) << ")\n";
+    out << history::NotWrittenLine(history::NameText(change.key),
+                                   UndoOutcomeName(change.outcome));
   }
   if (!done.conflicts.empty()) {
     out << "Nothing was written, because "
@@ -89,8 +89,8 @@ void PrintUndoOutcome(std::ostream& out, const UndoResult& done) {
     out << "Nothing was written.\n";
   }
   if (done.written == 0) return;
-  out << "Restored " << done.written << (done.written == 1 ? " key" : " keys")
-      << ". To reverse this, undo with --to " << done.from << "\n";
+  out << history::RestoredText(done.written)
+      << " To reverse this, undo with --to " << done.from << "\n";
 }
 
 Json UndoJson(const UndoResult& done, bool values) {
