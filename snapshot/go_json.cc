@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/json/json.h"
+
 namespace strata::snapshot {
 namespace {
 
@@ -119,8 +121,7 @@ ParsedJson::ParsedJson(std::string_view text, bool skip_arrays) : ParsedJson() {
 ParsedJson::~ParsedJson() { Dismantle(&root_); }
 
 std::string DumpLikeGo(const OrderedJson& json) {
-  const std::string plain =
-      json.dump(-1, ' ', false, OrderedJson::error_handler_t::replace);
+  const std::string plain = DumpJson(json);
   std::string out;
   out.reserve(plain.size());
   for (size_t at = 0; at < plain.size();) {

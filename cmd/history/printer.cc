@@ -12,6 +12,7 @@
 #include "base/base64.h"
 #include "base/bytes.h"
 #include "base/cli/point_in_time.h"
+#include "base/json/json.h"
 #include "base/text.h"
 #include "base/utf8.h"
 
@@ -292,9 +293,7 @@ class JsonPrinter : public Printer {
     Print(entry);
   }
   void Print(const Value& entry) {
-    out_ << entry.dump(-1, ' ', /*ensure_ascii=*/true,
-                       Value::error_handler_t::replace)
-         << "\n";
+    out_ << DumpJson(entry, {.ascii = true}) << "\n";
   }
 
   std::ostream& out_;

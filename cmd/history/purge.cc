@@ -12,6 +12,7 @@
 #include "base/cli/numbers.h"
 #include "base/cli/strings.h"
 #include "base/format.h"
+#include "base/json/json.h"
 #include "base/text.h"
 #include "cmd/history/coverage.h"
 #include "cmd/history/suggest.h"
@@ -138,13 +139,12 @@ std::string PurgeJson(const EraseResult& result) {
                         {"until", remnant.until}});
   }
   const PurgeCounts& counts = result.purged;
-  return Json{{"keys", counts.keys},
-              {"versions", counts.versions},
-              {"exact", counts.exact},
-              {"unmatched", KeysJson(counts.unmatched)},
-              {"keeps_deleted_keys", result.keeps_deleted_keys},
-              {"remnants", remnants}}
-      .dump();
+  return DumpJson(Json{{"keys", counts.keys},
+                       {"versions", counts.versions},
+                       {"exact", counts.exact},
+                       {"unmatched", KeysJson(counts.unmatched)},
+                       {"keeps_deleted_keys", result.keeps_deleted_keys},
+                       {"remnants", remnants}});
 }
 
 void PrintPurged(const EraseResult& result, const std::string& names,

@@ -12,6 +12,7 @@
 #include "base/cli/point_in_time.h"
 #include "base/cli/strings.h"
 #include "base/format.h"
+#include "base/json/json.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "cmd/history/preset.h"
@@ -308,7 +309,7 @@ std::string RulesJson(const KeptPrefixes& rules) {
                     {"cut_short", kept.cut_short},
                     {"gap", kept.lost}});
   }
-  return list.dump();
+  return DumpJson(list);
 }
 
 std::vector<std::string> RuleColumns() {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/json/json.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/auth/await_token.h"
 #include "rpc/gateway/call_settings.h"
@@ -13,8 +14,7 @@
 namespace strata::console {
 
 rpc::HttpResponse JsonAnswer(const Json& json) {
-  return JsonTextAnswer(json.dump(/*indent=*/-1, ' ', /*ensure_ascii=*/false,
-                                  Json::error_handler_t::replace));
+  return JsonTextAnswer(DumpJson(json));
 }
 
 rpc::HttpResponse JsonTextAnswer(std::string json) {

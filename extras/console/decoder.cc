@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/json/json.h"
 #include "extras/readable/memory.h"
 #include "extras/readable/object.h"
 #include "extras/readable/patch.h"
@@ -45,7 +46,7 @@ StatusOr<nlohmann::json> Decoder::ParseRequest(const std::string& body) {
     return node::OutOfMemoryError();
   // This avoids our order-preserving Json type, whose parser copies nested
   // values recursively, and searches all earlier fields for each new one.
-  auto json = nlohmann::json::parse(body, nullptr, /*allow_exceptions=*/false);
+  auto json = JsonFromText(body);
   if (!json.is_object())
     return InvalidArgumentError("the request is not a JSON object");
   return StatusOr<nlohmann::json>(std::move(json));

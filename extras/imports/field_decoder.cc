@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/base64.h"
+#include "base/json/json.h"
 #include "base/text.h"
 #include "base/utf8.h"
 
@@ -68,8 +69,7 @@ std::string_view Base64DigitsOf(std::string_view text) {
 
 // A key as MongoDB and DynamoDB write it, such as {"$oid":"65f1"} or {"S":"a"}.
 std::optional<std::string> FromTypedJson(const std::string& text) {
-  const auto json =
-      nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const auto json = JsonFromText(text);
   if (!json.is_object() || json.size() != 1 || !json.begin()->is_string())
     return std::nullopt;
   const std::string type = json.begin().key();

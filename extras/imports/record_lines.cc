@@ -7,6 +7,7 @@
 #include "base/base64.h"
 #include "base/cli/point_in_time.h"
 #include "base/cli/strings.h"
+#include "base/json/json.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "engine/stamp.h"
@@ -162,8 +163,7 @@ StatusOr<std::optional<std::string>> RecordReader::WholeRow() const {
     ASSIGN_OR_RETURN(const auto text, values_.DecodeMember(file_, field.text));
     object[field.name] = text ? Json(*text) : Json();
   }
-  return std::optional(
-      object.dump(-1, ' ', false, Json::error_handler_t::replace));
+  return std::optional(DumpJson(object));
 }
 
 // In CSV, databases write "" for an empty string and nothing for null. Most

@@ -7,6 +7,7 @@
 
 #include "base/cli/encoding.h"
 #include "base/cli/strings.h"
+#include "base/json/json.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -103,7 +104,7 @@ std::vector<std::string_view> SplitJsonObject(std::string_view line) {
       break;
     }
   }
-  if (!line.starts_with('{') || !nlohmann::json::accept(standard)) return {};
+  if (!line.starts_with('{') || !IsJson(standard)) return {};
   return parts;
 }
 
@@ -117,8 +118,7 @@ std::string UnquoteJson(std::string_view json) {
     text.append(rest.substr(0, escape));
     if (escape == std::string_view::npos) return text;
     text += CommonEscape(rest[escape + 1]);
-    if (text.back() == '\0')
-      return nlohmann::json::parse(json).get<std::string>();
+    if (text.back() == '\0') return JsonFromText(json).get<std::string>();
     rest.remove_prefix(escape + 2);
   }
 }

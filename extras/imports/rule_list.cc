@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/json/json.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "extras/imports/record_lines.h"
@@ -55,8 +56,7 @@ StatusOr<std::vector<KeepRule>> ParseRuleList(const std::string& json) {
         " are not a list of objects with the strings prefix, age_nanos and "
         "max_bytes; correct them, or export again");
   };
-  const auto list =
-      nlohmann::json::parse(json, nullptr, /*allow_exceptions=*/false);
+  const auto list = JsonFromText(json);
   if (!list.is_array()) return invalid();
   std::vector<KeepRule> rules;
   for (const nlohmann::json& object : list) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/json/json.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "library/db/key_intervals.h"
@@ -41,7 +42,7 @@ Status ForEachValue(State state, const KeyBounds& keys,
 std::set<std::string> AddressesOf(const Tree& object) {
   std::set<std::string> addresses;
   const auto add = [&addresses](const Tree& value) {
-    if (value.is_number()) addresses.insert(value.dump());
+    if (value.is_number()) addresses.insert(DumpJson(value));
     if (value.is_string() && value != "None")
       addresses.insert(value.get<std::string>());
   };

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/json/json.h"
 #include "base/text.h"
 #include "extras/kubernetes/rebase.h"
 #include "extras/readable/intent.h"
@@ -52,7 +53,7 @@ std::string UpdateFor(const Object& past, const Object& now) {
   if (auto value = Restore(past, now)) return *std::move(value);
   Tree object = readable::RestoreIntent(past.tree, now.tree);
   object["apiVersion"] = past.tree["apiVersion"];
-  return object.dump(-1, ' ', false, Tree::error_handler_t::replace);
+  return DumpJson(object);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/json/json.h"
 #include "extras/readable/intent.h"
 
 namespace strata::kubernetes {
@@ -89,9 +90,7 @@ uint64_t HashIntent(const Tree& object) {
   for (const char* name :
        {"uid", "ownerReferences", "finalizers", "deletionTimestamp"})
     intent["metadata"][name] = MemberOf(object, "metadata", name);
-  return std::hash<std::string>()(
-             intent.dump(-1, ' ', false, Tree::error_handler_t::replace)) |
-         1;
+  return std::hash<std::string>()(DumpJson(intent)) | 1;
 }
 
 Fate Rebase(const KeyValue& now, Change* change) {

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json/json.h"
 #include "extras/proxy/cluster/call_settings.h"
 #include "extras/proxy/confinement.h"
 #include "node/proto/rpc.pb.h"
@@ -54,8 +55,8 @@ void HttpPaths::ServeHealth(const rpc::HttpReply& reply) const {
             {"reason", well ? "" : "GET ERROR:" + answer.status().message()}};
         reply(well ? rpc::HttpResponse{.status = 200,
                                        .headers = {rpc::PlainText()},
-                                       .body = body.dump()}
-                   : rpc::TextError(503, body.dump()));
+                                       .body = DumpJson(body)}
+                   : rpc::TextError(503, DumpJson(body)));
       });
 }
 

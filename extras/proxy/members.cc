@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json/json.h"
 #include "extras/proxy/cluster/call_settings.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/locks/long_call.h"
@@ -25,16 +26,15 @@ void AddMember(const std::string& name, const std::string& address,
 
 // Skips a malformed value.
 void AddRegistered(const std::string& value, MemberListResponse* list) {
-  const Json update = Json::parse(value, nullptr, /*allow_exceptions=*/false);
+  const Json update = JsonFromText(value);
   if (!update.is_object() || !update.contains("Addr") ||
       !update["Addr"].is_string()) {
     return;
   }
   const auto metadata = update.find("Metadata");
-  const Json about =
-      metadata == update.end() || !metadata->is_string()
-          ? Json()
-          : Json::parse(metadata->get<std::string>(), nullptr, false);
+  const Json about = metadata == update.end() || !metadata->is_string()
+                         ? Json()
+                         : JsonFromText(metadata->get<std::string>());
   const bool named =
       about.is_object() && about.contains("name") && about["name"].is_string();
   AddMember(named ? about["name"].get<std::string>() : "",
@@ -122,10 +122,10 @@ void Registration::Granted(const StatusOr<std::string>& answer) {
 void Registration::Put() {
   const Json about = {{"name", options_.host_name}};
   const Json value = {
-      {"Op", 0}, {"Addr", options_.address}, {"Metadata", about.dump()}};
+      {"Op", 0}, {"Addr", options_.address}, {"Metadata", DumpJson(about)}};
   etcdserverpb::PutRequest request;
   request.set_key(options_.prefix + "/" + options_.address);
-  request.set_value(value.dump());
+  request.set_value(DumpJson(value));
   request.set_lease(lease_);
   channel_->Call(
       "/etcdserverpb.KV/Put", request.SerializeAsString(), SettingsFor(""),

@@ -9,7 +9,7 @@
 // these functions count its elements, without allocating.
 namespace strata::readable {
 
-// For nlohmann::json::parse of any text.
+// For JsonFromText of any text.
 size_t MemoryToParseJson(std::string_view text);
 // For Render without a previous value, or DecodeObject. It includes a copy of
 // the text with escapes, as VisibleText or a JSON response has.

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/json/json.h"
 #include "extras/readable/cbor.h"
 #include "extras/readable/protobuf.h"
 
@@ -22,8 +23,7 @@ std::optional<Tree> DecodeTree(std::string_view value, const Schema& schema) {
     return DecodeEnvelope(value.substr(kEnvelopeMagic.size()), schema);
   if (IsCbor(value)) return DecodeCbor(value);
   // Neither the parser nor the destructor is recursive.
-  return std::make_optional(
-      Tree::parse(value, nullptr, /*allow_exceptions=*/false));
+  return std::make_optional(JsonFromText(value));
 }
 
 // Subtracts the indentation of the tree's lines from `bytes_left`.
@@ -82,7 +82,7 @@ std::optional<std::string> EncodeObject(const Tree& object,
   } else if (originals.front().bytes.starts_with(kCborMagic)) {
     AppendCbor(object, &value.append(kCborMagic));
   } else {
-    value = object.dump(-1, ' ', false, Tree::error_handler_t::replace) + "\n";
+    value = DumpJson(object) + "\n";
   }
   if (DecodeStored(value) != object) return std::nullopt;
   return value;

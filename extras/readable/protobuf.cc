@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/json/json.h"
 #include "base/utf8.h"
 #include "base/wire.h"
 
@@ -61,7 +62,7 @@ Tree DecodeSpecial(std::string_view type, std::string_view bytes) {
   if (type == "RawExtension" || type == "FieldsV1") {
     bytes = FieldOf(bytes, 1).bytes;
     if (bytes.empty()) return nullptr;
-    Tree json = Tree::parse(bytes, nullptr, /*allow_exceptions=*/false);
+    Tree json = JsonFromText(bytes);
     if (!json.is_discarded()) return json;
   }
   return EncodeBase64(bytes);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/json/json.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "extras/readable/object.h"
@@ -23,8 +24,7 @@ std::string SizeText(std::string_view value) {
 std::optional<std::string> IndentedJson(std::string_view json) {
   const size_t first = json.find_first_not_of(kJsonSpace);
   if (first == std::string_view::npos ||
-      (json[first] != '{' && json[first] != '[') ||
-      !nlohmann::json::accept(json)) {
+      (json[first] != '{' && json[first] != '[') || !IsJson(json)) {
     return std::nullopt;
   }
   std::string text;

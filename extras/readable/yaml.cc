@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <string_view>
 
+#include "base/json/json.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "extras/readable/line_diff.h"
@@ -81,7 +82,7 @@ void AppendYaml(const Tree& tree, size_t indent, std::string* out) {
   if (tree.is_string())
     return AppendYamlString(tree.get_ref<const std::string&>(), indent, out);
   if (!IsBlock(tree)) {
-    out->append(tree.dump()).append("\n");
+    out->append(DumpJson(tree)).append("\n");
     return;
   }
   for (auto item = tree.begin(); item != tree.end(); ++item) {

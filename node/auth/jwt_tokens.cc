@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/json/json.h"
 
 namespace strata::node {
 namespace {
@@ -30,7 +31,7 @@ StatusOr<std::string> ReadKeyFile(Env* env, const std::string& path) {
 Json ReadPart(std::string_view text) {
   const StatusOr<std::string> bytes = DecodeBase64Url(text);
   if (!bytes.ok()) return nullptr;
-  Json part = Json::parse(*bytes, nullptr, /*allow_exceptions=*/false);
+  Json part = JsonFromText(*bytes);
   if (!part.is_object()) return nullptr;
   return part;  // not a copy, which would recurse as deep as the client nests
 }
@@ -192,12 +193,10 @@ StatusOr<std::string> JwtTokens::Issue(std::string_view, LogIndex,
       WallSeconds() +
       std::chrono::duration_cast<std::chrono::seconds>(options_.ttl).count();
   const std::string head =
-      Json({{"alg", key->method()}, {"typ", "JWT"}}).dump();
-  const std::string claims =
-      Json({{"exp", expires},
-            {"revision", caller.revision},
-            {"username", caller.user}})
-          .dump(-1, ' ', false, Json::error_handler_t::replace);
+      DumpJson(Json({{"alg", key->method()}, {"typ", "JWT"}}));
+  const std::string claims = DumpJson(Json({{"exp", expires},
+                                            {"revision", caller.revision},
+                                            {"username", caller.user}}));
   const std::string text =
       EncodeBase64Url(head) + "." + EncodeBase64Url(claims);
   ASSIGN_OR_RETURN(const std::string signature, key->Sign(text));

@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "base/env.h"
+#include "base/json/json.h"
 #include "node/common/layout.h"
 
 namespace strata::node::repair {
@@ -70,9 +71,7 @@ Json WholeReport(const std::string& directory, const RepairReport& report) {
 }
 
 void SaveReport(Env* env, const std::string& directory, RepairReport* report) {
-  const std::string text =
-      WholeReport(directory, *report)
-          .dump(-1, ' ', false, Json::error_handler_t::replace);
+  const std::string text = DumpJson(WholeReport(directory, *report));
   const Status saved = WriteFileAtomically(
       env, JoinPath(directory, layout::kRepairReport), text + "\n");
   if (!saved.ok())

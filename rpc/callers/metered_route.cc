@@ -9,6 +9,7 @@
 
 #include "base/base64.h"
 #include "base/etcd_errors.h"
+#include "base/json/json.h"
 #include "base/mutex.h"
 #include "rpc/gateway/call_settings.h"
 #include "rpc/gateway/codes.h"
@@ -21,8 +22,7 @@ constexpr size_t kMaxAuditedBodyBytes = 64 << 10;
 // The console's errors are the gateway's, which has the code in its body.
 Status ResultOf(const HttpResponse& response) {
   if (response.status < 400) return Status::Ok();
-  const auto json =
-      nlohmann::json::parse(response.body, nullptr, /*allow_exceptions=*/false);
+  const auto json = JsonFromText(response.body);
   const auto code = json.find("code");
   const auto message = json.find("message");
   if (code == json.end() || !code->is_number_unsigned() ||
@@ -113,8 +113,7 @@ class MeteredExchange : public HttpSink {
   }
 
   void AuditKeys() REQUIRES(mutex_) {
-    const auto json =
-        nlohmann::json::parse(body_, nullptr, /*allow_exceptions=*/false);
+    const auto json = JsonFromText(body_);
     for (const char* const name : {"key", "prefix"}) {
       const auto field = json.find(name);
       if (field == json.end() || !field->is_string()) continue;

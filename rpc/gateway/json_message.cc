@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/json/json.h"
 #include "base/numbers.h"
 
 namespace strata::rpc {
@@ -378,9 +379,7 @@ StatusOr<std::string> WriteJson(const google::protobuf::Descriptor& type,
 }
 
 std::string QuoteJson(std::string_view text) {
-  const std::string plain =
-      nlohmann::json(text).dump(-1, ' ', /*ensure_ascii=*/false,
-                                nlohmann::json::error_handler_t::replace);
+  const std::string plain = DumpJson(nlohmann::json(text));
   std::string quoted;
   for (const char c : plain) {
     switch (c) {

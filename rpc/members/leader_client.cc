@@ -8,6 +8,7 @@
 #include "base/base64.h"
 #include "base/bytes.h"
 #include "base/etcd_errors.h"
+#include "base/json/json.h"
 #include "base/time_text.h"
 #include "base/wire.h"
 #include "node/common/errors.h"
@@ -203,7 +204,7 @@ StatusOr<node::MemberHash> DecodeHash(const HttpResponse& response) {
                ? OutOfRangeError(text)
                : UnavailableError(text);
   }
-  const auto json = nlohmann::json::parse(response.body, nullptr, false);
+  const auto json = JsonFromText(response.body);
   if (!json.is_object()) return DataLossError("invalid JSON: " + response.body);
   const auto number = [](const nlohmann::json& object, const char* name) {
     const auto at = object.find(name);
@@ -232,8 +233,7 @@ void HttpLeaderClient::ReadClock(
       [reply](const auto& response) {
         if (!response.ok()) return reply(response.status());
         if (response->status != 200) return reply(errors::TimedOut());
-        const nlohmann::json probe =
-            nlohmann::json::parse(response->body, nullptr, false);
+        const nlohmann::json probe = JsonFromText(response->body);
         const auto now = probe.find("Now");
         if (now == probe.end() || !now->is_string()) return reply(0);
         reply(ParseTimestamp(now->template get<std::string>()).value_or(0));

@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/json/json.h"
 #include "base/numbers.h"
 #include "base/wire.h"
 #include "node/common/errors.h"
@@ -210,7 +211,7 @@ void HashKv(node::Node* node, Loop* worker, const HttpRequest& request,
       *cluster != HexId(node->cluster_id().value())) {
     return reply(TextError(412, "cluster ID mismatch"));
   }
-  const auto json = nlohmann::json::parse(body, nullptr, false);
+  const auto json = JsonFromText(body);
   const auto wanted = json.is_object() ? json.find("revision") : json.end();
   if (!json.is_object() ||
       (wanted != json.end() && !wanted->is_number_integer())) {

@@ -1,5 +1,6 @@
 #include "rpc/members/members_json.h"
 
+#include "base/json/json.h"
 #include "snapshot/go_json.h"
 
 namespace strata::rpc::peer {
@@ -24,7 +25,7 @@ StatusOr<snapshot::Membership> DecodeMembersJson(std::string_view json) {
   snapshot::Membership membership;
   for (const snapshot::OrderedJson& item : list) {
     ASSIGN_OR_RETURN(snapshot::MemberRecord member,
-                     snapshot::DecodeMemberJson(item.dump()));
+                     snapshot::DecodeMemberJson(DumpJson(item)));
     membership.members[member.id] = std::move(member);
   }
   return membership;

@@ -8,6 +8,7 @@
 #include <set>
 #include <string_view>
 
+#include "base/json/json.h"
 #include "base/text.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/api/header.h"
@@ -237,11 +238,11 @@ void PlainHttp::AnswerHealth(const std::string& reason,
   if (options_.node->level().ExplainsHealth()) body["reason"] = ToUtf8(reason);
   if (reason.empty()) {
     return reply(
-        {.status = 200, .headers = {PlainText()}, .body = body.dump()});
+        {.status = 200, .headers = {PlainText()}, .body = DumpJson(body)});
   }
   options_.logger->Warn("/health error",
-                        {{"output", body.dump()}, {"status-code", 503}});
-  reply(TextError(503, body.dump()));
+                        {{"output", DumpJson(body)}, {"status-code", 503}});
+  reply(TextError(503, DumpJson(body)));
 }
 
 void PlainHttp::AddChecks(const std::string& type,
@@ -365,7 +366,7 @@ std::string PlainHttp::VersionText() const {
   if (level.StoresStorageVersion()) {
     text["storage"] = cluster.empty() ? "unknown" : cluster;
   }
-  return text.dump();
+  return DumpJson(text);
 }
 
 std::string PlainHttp::DebugVars() const {
@@ -383,7 +384,7 @@ std::string PlainHttp::DebugVars() const {
   const Json vars = {{"cmdline", command},
                      {"file_descriptor_limit", options_.file_descriptor_limit},
                      {"raft.status", status}};
-  return vars.dump(/*indent=*/0) + "\n";
+  return DumpJson(vars, {.indent = 0}) + "\n";
 }
 
 void PlainHttp::Count(const std::string& type, const std::string& name,

@@ -67,7 +67,7 @@ BANS = [
         "a Status, or CHECK for our own mistakes (base/check.h)"),
     # Input could nest deeply enough to overflow the stack in its copies.
     Ban(r"\b(OrderedJson|ordered_json)::parse\b", MAINS,
-        "snapshot::ParsedJson (snapshot/go_json.h), or nlohmann::json"),
+        "snapshot::ParsedJson (snapshot/go_json.h), or JsonFromText (base/json/json.h)"),
     # A value of 1 MB can take 100 MB to decode, which a member must charge to its clients' budget first.
     Ban(r"\breadable::(Render|Patch|CompareObjects|DecodeObject|DecodeStored|DecodeCbor|DecodeEnvelope|"
         r"IsSecretValue|DiffLines|SplitLines|YamlText)\b",

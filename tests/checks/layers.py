@@ -6,7 +6,7 @@ SERVICES = ".grpc.pb.h"
 # Every folder of the product, the lowest first. A file may include from its own folder and from those before it.
 ORDER = """
     include/strata
-    base base/host base/loop base/posix base/cli
+    base base/host base/loop base/posix base/json base/cli
     raft
     engine engine/btree/page engine/btree engine/btree/zstd engine/btree/reader engine/backends engine/index
     engine/history engine/read engine/background engine/store engine/watch
@@ -82,7 +82,7 @@ LIBRARIES = {
     "leveldb/": ["engine"],
     "libpq-fe.h": ["plugins"],
     "postgresql/": ["plugins"],
-    "nlohmann/": ["snapshot", "node", "rpc", "extras", "cmd"],
+    "nlohmann/": ["base/json", "snapshot", "node", "rpc", "extras", "cmd"],
     "gtest/": [],
     "gmock/": [],
     "rapidcheck/": [],

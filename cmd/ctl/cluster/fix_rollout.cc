@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/json/json.h"
 #include "base/logger.h"
 #include "base/strings.h"
 #include "cmd/ctl/command.h"
@@ -80,8 +81,7 @@ class PodApi {
          .body = body});
     RETURN_IF_ERROR(response.status().WithContext(url_));
     if (response->status == 404) return nlohmann::json();
-    auto json = nlohmann::json::parse(response->body, nullptr,
-                                      /*allow_exceptions=*/false);
+    auto json = JsonFromText(response->body);
     if (response->status / 100 == 2 && json.is_object()) return json;
     return UnavailableError(method + " " + object + ": " + url_ + " returned " +
                             std::to_string(response->status) + " " +
@@ -119,7 +119,8 @@ Status ReplacePod(PodApi* api, const std::string& name,
   options["preconditions"]["resourceVersion"] =
       FieldAt(pod, "/metadata/resourceVersion");
   RETURN_IF_ERROR(
-      api->Send("DELETE", "/api/v1", "pods/" + name, options.dump()).status());
+      api->Send("DELETE", "/api/v1", "pods/" + name, DumpJson(options))
+          .status());
   *out << "Deleted pod " << name << "\n" << std::flush;
   return Status::Ok();
 }

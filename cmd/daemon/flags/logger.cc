@@ -14,6 +14,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json/json.h"
 #include "base/posix/log_queue.h"
 #include "cmd/daemon/flags/values.h"
 
@@ -70,10 +71,7 @@ class LevelName : public spdlog::custom_flag_formatter {
 };
 
 // Invalid UTF-8 becomes U+FFFD, so a log line is always valid JSON.
-std::string Dump(const Json& json) {
-  return json.dump(-1, ' ', /*ensure_ascii=*/false,
-                   Json::error_handler_t::replace);
-}
+std::string Dump(const Json& json) { return DumpJson(json); }
 
 Json ToJson(const LogField& field) {
   return std::visit([](const auto& value) { return Json(value); }, field.value);
@@ -254,7 +252,7 @@ StatusOr<LogRotation> ParseLogRotation(const std::string& json,
     } else if (key == "maxsize" || key == "maxbackups" || key == "maxage" ||
                key == "compress") {
       return InvalidArgumentError("invalid log rotation config: \"" + name +
-                                  "\" is " + value.dump());
+                                  "\" is " + DumpJson(value));
     } else if (key != "localtime") {
       warn(name, "");
     }

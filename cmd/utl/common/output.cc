@@ -8,6 +8,7 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/json/json.h"
 
 namespace strata::utl {
 namespace {
@@ -32,9 +33,7 @@ std::vector<std::string> CellTexts(const std::vector<Json>& cells) {
 
 }  // namespace
 
-std::string Dump(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
-}
+std::string Dump(const Json& json) { return DumpJson(json); }
 
 std::string CellText(const Json& cell) {
   if (cell.is_null()) return "";

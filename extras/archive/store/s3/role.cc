@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json/json.h"
 #include "base/posix/pipes.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -128,8 +129,7 @@ rpc::FetchRequest SessionRequest(const Role& role, const std::string& token) {
 // STS responds in XML, and an agent in JSON.
 StatusOr<Session> ParseSession(const Role& role, const std::string& body) {
   const bool is_xml = role.kind == Role::Kind::kWebIdentity;
-  const auto json =
-      nlohmann::json::parse(body, nullptr, /*allow_exceptions=*/false);
+  const auto json = JsonFromText(body);
   const auto field = [&](const char* name) {
     if (is_xml) return Trimmed(ElementText(body, name));
     const auto found = json.find(name);
