@@ -1,10 +1,10 @@
 #include "extras/proxy/http_paths.h"
 
 #include <chrono>
-#include <nlohmann/json.hpp>
 #include <utility>
 
-#include "base/json/json.h"
+#include "base/format.h"
+#include "base/json/writer.h"
 #include "extras/proxy/cluster/call_settings.h"
 #include "extras/proxy/confinement.h"
 #include "node/proto/rpc.pb.h"
@@ -50,13 +50,17 @@ void HttpPaths::ServeHealth(const rpc::HttpReply& reply) const {
       [reply](const StatusOr<std::string>& answer) {
         // An authentication error still shows that the cluster is serving.
         const bool well = answer.ok() || !IsTransient(answer.status());
-        const nlohmann::json body = {
-            {"health", well ? "true" : "false"},
-            {"reason", well ? "" : "GET ERROR:" + answer.status().message()}};
+        JsonWriter json(JsonWriter::Escape::kNeeded);
+        json.Begin('{');
+        json.Name("health").Add(well ? "true" : "false");
+        json.Name("reason").Add(
+            well ? "" : Format("GET ERROR:{}", answer.status().message()));
+        json.End('}');
+        const std::string body = json.Take();
         reply(well ? rpc::HttpResponse{.status = 200,
                                        .headers = {rpc::PlainText()},
-                                       .body = DumpJson(body)}
-                   : rpc::TextError(503, DumpJson(body)));
+                                       .body = body}
+                   : rpc::TextError(503, body));
       });
 }
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "base/json/writer.h"
 #include "cmd/ctl/cluster/member_names.h"
 #include "cmd/ctl/command.h"
-#include "cmd/ctl/output/json_writer.h"
 
 // Finds out which members a cluster can rely on, before one is stopped or
 // removed. Uses only etcd's API.

@@ -4,9 +4,9 @@
 #include <string_view>
 #include <vector>
 
+#include "base/json/writer.h"
 #include "base/status.h"
 #include "cmd/ctl/command.h"
-#include "cmd/ctl/output/json_writer.h"
 #include "cmd/ctl/output/table.h"
 #include "node/limits/tenants/limit.h"
 

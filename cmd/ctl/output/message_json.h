@@ -1,6 +1,6 @@
 #pragma once
 
-#include "cmd/ctl/output/json_writer.h"
+#include "base/json/writer.h"
 #include "cmd/ctl/output/output.h"
 
 namespace strata::ctl {

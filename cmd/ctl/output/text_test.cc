@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "base/cli/numbers.h"
+#include "base/json/writer.h"
 #include "base/text.h"
-#include "cmd/ctl/output/json_writer.h"
 #include "cmd/ctl/output/table.h"
 
 namespace strata::ctl {

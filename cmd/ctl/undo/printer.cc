@@ -6,8 +6,8 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/json/writer.h"
 #include "cmd/ctl/command.h"
-#include "cmd/ctl/output/json_writer.h"
 #include "cmd/ctl/output/text.h"
 #include "cmd/history/undo_arguments.h"
 #include "cmd/history/undo_printer.h"

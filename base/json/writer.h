@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-namespace strata::ctl {
+namespace strata {
 
 // Writes one line of JSON, front to back. In an object each value has a Name()
 // before it.
@@ -42,4 +42,4 @@ class JsonWriter {
   std::string text_;
 };
 
-}  // namespace strata::ctl
+}  // namespace strata

@@ -1,10 +1,10 @@
-#include "cmd/ctl/output/json_writer.h"
+#include "base/json/writer.h"
 
 #include <cstdio>
 
 #include "base/utf8.h"
 
-namespace strata::ctl {
+namespace strata {
 
 JsonWriter& JsonWriter::Name(std::string_view name) {
   AddString(name);
@@ -53,4 +53,4 @@ void JsonWriter::AddString(std::string_view text) {
   text_ += '"';
 }
 
-}  // namespace strata::ctl
+}  // namespace strata
