@@ -4,6 +4,7 @@
 #include <cmath>
 #include <sstream>
 
+#include "base/cli/columns.h"
 #include "base/text.h"
 #include "bench/measure/format.h"
 #include "bench/report/summary.h"
@@ -13,28 +14,15 @@ namespace {
 
 using TextRow = std::vector<std::string>;
 
-// `alignment` has a letter for each column: l for left, r for right, or a for
-// left and attached to the previous column.
-std::string Aligned(std::vector<TextRow> rows, const std::string& alignment) {
-  std::vector<size_t> widths(alignment.size());
+// The rows as safe text for a terminal. `alignment` is that of AlignColumns.
+std::string TableText(std::vector<TextRow> rows, const std::string& alignment) {
   for (TextRow& row : rows) {
-    for (size_t i = 0; i < row.size(); ++i) {
-      row[i] = ForTerminal(row[i]);
-      widths[i] = std::max(widths[i], DisplayWidth(row[i]));
-    }
+    for (std::string& cell : row) cell = ForTerminal(cell);
   }
-  std::string text;
-  for (const TextRow& row : rows) {
-    std::string line;
-    for (size_t i = 0; i < row.size(); ++i) {
-      if (widths[i] == 0) continue;
-      const std::string padding(widths[i] - DisplayWidth(row[i]), ' ');
-      if (i > 0) line += alignment[i] == 'a' ? " " : "  ";
-      line += alignment[i] == 'r' ? padding + row[i] : row[i] + padding;
-    }
-    text += line.erase(line.find_last_not_of(' ') + 1) + "\n";
-  }
-  return text;
+  std::string table;
+  for (std::string& line : text::AlignColumns(rows, alignment, DisplayWidth))
+    table += line.erase(line.find_last_not_of(' ') + 1) + "\n";
+  return table;
 }
 
 // `start`, and then `text` in lines of 80 columns that are indented as far.
@@ -105,7 +93,7 @@ std::string TextTable(const WorkloadSummary& workload) {
                         : cell->Spread() + StandingMark(workload, *cell));
     }
   }
-  return Aligned(rows, alignment);
+  return TableText(rows, alignment);
 }
 
 // A bar for each value, from 0 to the highest. Only 0 itself is a dot.
@@ -159,7 +147,8 @@ std::string TextTimelines(const WorkloadSummary& workload) {
   std::vector<TextRow> rows;
   for (const TargetSummary& target : workload.targets)
     AddTimeline(target, &rows);
-  return rows.empty() ? "" : std::string(1, '\n').append(Aligned(rows, "llll"));
+  return rows.empty() ? ""
+                      : std::string(1, '\n').append(TableText(rows, "llll"));
 }
 
 std::string TextChecks(const WorkloadSummary& workload) {
@@ -252,7 +241,7 @@ std::string TextComparison(const std::vector<Comparison>& rows) {
                        : FormatNumber(p),
          unclear ? "unclear" : kVerdicts[static_cast<int>(row.verdict)]});
   }
-  return Aligned(table, "lllrrrrrl") + "\n" + obstacles +
+  return TableText(table, "lllrrrrrl") + "\n" + obstacles +
          (obstacles.empty() ? "" : "\n") +
          Paragraph("",
                    "Geometric means of the rounds. p is from Welch's t-test on "

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/cli/columns.h"
 #include "base/cli/strings.h"
 #include "cmd/ctl/output/text.h"
 
@@ -60,14 +61,10 @@ void PrintColumns(const Context& context, const Row& headers,
   }
   std::vector<Row> lines = rows;
   lines.insert(lines.begin(), headers);
-  std::vector<size_t> widths(headers.size());
-  for (const Row& line : lines) {
-    for (size_t i = 0; i < line.size(); ++i)
-      widths[i] = std::max(widths[i], line[i].size());
-  }
-  for (Row& line : lines) {
-    for (size_t i = 0; i + 1 < line.size(); ++i) line[i].resize(widths[i], ' ');
-    *context.out << text::Joined(line, "  ") << "\n";
+  const auto bytes = [](std::string_view cell) { return cell.size(); };
+  for (const std::string& line :
+       text::AlignColumns(lines, std::string(headers.size(), 'l'), bytes)) {
+    *context.out << line << "\n";
   }
 }
 
