@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cinttypes>
 #include <cstdio>
+#include <ctime>
 #include <utility>
 
 #include "base/bytes.h"
@@ -170,6 +171,14 @@ std::string PercentDecoded(std::string_view text) {
     }
   }
   return bytes;
+}
+
+std::string UtcText(int64_t seconds, const char* format) {
+  const std::time_t time = seconds;
+  std::tm fields = {};
+  if (gmtime_r(&time, &fields) == nullptr) return "";
+  char text[64];
+  return {text, std::strftime(text, sizeof text, format, &fields)};
 }
 
 }  // namespace strata

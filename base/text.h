@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -30,5 +31,8 @@ size_t DisplayWidth(std::string_view text);
 
 // "1.5ms", "1h0m0.05s"
 std::string DurationText(Duration duration);
+// The time `seconds` after 1970 in UTC, in a `format` of strftime, such as
+// "%FT%TZ". Empty if the year does not fit an int, or the text 63 bytes.
+std::string UtcText(int64_t seconds, const char* format);
 
 }  // namespace strata

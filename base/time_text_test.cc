@@ -6,6 +6,8 @@
 #include <cstdlib>
 #include <string>
 
+#include "base/text.h"
+
 namespace strata {
 namespace {
 
@@ -123,6 +125,12 @@ TEST_F(TimeTextTest, AMissingZoneFailsOnlyLocalTimes) {
     SetZone(zone);
     EXPECT_EQ(At("10:00"), kTen) << zone;
   }
+}
+
+TEST(UtcText, FormatsTheTimesThatHaveAYear) {
+  EXPECT_EQ(UtcText(1'369'353'601, "%FT%TZ"), "2013-05-24T00:00:01Z");
+  EXPECT_EQ(UtcText(-1, "%F %T"), "1969-12-31 23:59:59");
+  EXPECT_EQ(UtcText(INT64_MAX, "%F"), "");
 }
 
 }  // namespace

@@ -58,10 +58,7 @@ std::string LocalTimeText(Timestamp time) {
 
 std::string UtcTimeText(Timestamp time) {
   const int64_t nanos = PrintableNanos(time);
-  const std::time_t seconds = nanos / kSecondNanos;
-  std::tm fields = {};
-  gmtime_r(&seconds, &fields);
-  return Formatted("%FT%T", fields) + FractionText(nanos, 6) + "Z";
+  return UtcText(nanos / kSecondNanos, "%FT%T") + FractionText(nanos, 6) + "Z";
 }
 
 }  // namespace strata::text

@@ -10,6 +10,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/text.h"
 #include "bench/measure/child_process.h"
 #include "bench/measure/memory_limit.h"
 #include "bench/measure/process_stat.h"
@@ -80,12 +81,7 @@ Status EndEarly(const Status& cause, const std::string& rounds, bool partial,
 }
 
 std::string CurrentDate() {
-  const std::time_t now = std::time(nullptr);
-  std::tm parts{};
-  gmtime_r(&now, &parts);
-  char text[32];
-  std::strftime(text, sizeof text, "%Y-%m-%d %H:%M UTC", &parts);
-  return text;
+  return UtcText(std::time(nullptr), "%Y-%m-%d %H:%M UTC");
 }
 
 }  // namespace

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <ctime>
-#include <iomanip>
 #include <string>
 #include <vector>
 
@@ -58,10 +56,8 @@ void PrintRemnant(const Remnant& remnant, std::ostream& out) {
   out << "Not reached: ";
   if (!remnant.member.empty()) out << remnant.member << ": ";
   out << remnant.description;
-  const std::time_t until = remnant.until;
-  if (std::tm utc = {}; until != 0 && gmtime_r(&until, &utc) != nullptr) {
-    out << ", until about " << std::put_time(&utc, "%FT%TZ");
-  }
+  const std::string until = UtcText(remnant.until, "%FT%TZ");
+  if (remnant.until != 0 && !until.empty()) out << ", until about " << until;
   out << "\n";
 }
 

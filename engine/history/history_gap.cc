@@ -1,13 +1,12 @@
 #include "engine/history/history_gap.h"
 
-#include <array>
 #include <chrono>
-#include <ctime>
 #include <string>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/strings.h"
+#include "base/text.h"
 
 namespace strata {
 namespace {
@@ -29,14 +28,9 @@ std::string KeysOfGap(const HistoryGap& gap) {
 std::string OldestOfGap(const HistoryGap& gap) {
   std::string text = "revision " + std::to_string(gap.oldest_revision.value());
   if (!gap.oldest_time) return text;
-  const std::time_t seconds = std::chrono::ceil<std::chrono::seconds>(
-                                  gap.oldest_time->time_since_epoch())
-                                  .count();
-  std::tm utc = {};
-  std::array<char, 32> time = {};
-  std::strftime(time.data(), time.size(), " (%FT%TZ)",
-                gmtime_r(&seconds, &utc));
-  return text + time.data();
+  const auto seconds = std::chrono::ceil<std::chrono::seconds>(
+      gap.oldest_time->time_since_epoch());
+  return text + UtcText(seconds.count(), " (%FT%TZ)");
 }
 
 }  // namespace

@@ -1,12 +1,12 @@
 #include "extras/readable/protobuf.h"
 
 #include <algorithm>
-#include <ctime>
 #include <string>
 #include <utility>
 
 #include "base/base64.h"
 #include "base/json/json.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "base/wire.h"
 
@@ -30,12 +30,9 @@ bool LooksLikeText(std::string_view bytes) {
 
 Tree DecodeTime(std::string_view message, bool with_micros) {
   if (message.empty()) return nullptr;
-  const auto seconds = static_cast<time_t>(FieldOf(message, 1).varint);
-  std::tm parts = {};
-  if (gmtime_r(&seconds, &parts) == nullptr) return seconds;
-  char buffer[64];
-  std::string text(buffer,
-                   std::strftime(buffer, sizeof buffer, "%FT%T", &parts));
+  const auto seconds = static_cast<int64_t>(FieldOf(message, 1).varint);
+  std::string text = UtcText(seconds, "%FT%T");
+  if (text.empty()) return seconds;
   if (with_micros) {
     const uint64_t micros = FieldOf(message, 2).varint / 1000 % 1'000'000;
     text.append(".").append(std::to_string(1'000'000 + micros), 1);

@@ -1,12 +1,11 @@
 #include "node/repair/report_file.h"
 
-#include <array>
-#include <ctime>
 #include <nlohmann/json.hpp>
 
 #include "base/base64.h"
 #include "base/env.h"
 #include "base/json/json.h"
+#include "base/text.h"
 #include "node/common/layout.h"
 
 namespace strata::node::repair {
@@ -29,16 +28,12 @@ Json ReportJson(const std::vector<Item>& items) {
 
 Json ReportJson(const std::optional<Timestamp>& time) {
   if (!time) return nullptr;
-  const std::time_t seconds =
-      time->time_since_epoch() / std::chrono::seconds(1);
-  std::tm utc = {};
-  std::array<char, 32> text = {};
-  std::strftime(text.data(), text.size(), "%FT%T.", gmtime_r(&seconds, &utc));
+  const int64_t seconds = time->time_since_epoch() / std::chrono::seconds(1);
   constexpr int64_t kMillion = 1'000'000;
   const int64_t micros =
       time->time_since_epoch() / std::chrono::microseconds(1);
-  return text.data() + std::to_string(kMillion + micros % kMillion).substr(1) +
-         "Z";
+  return UtcText(seconds, "%FT%T.") +
+         std::to_string(kMillion + micros % kMillion).substr(1) + "Z";
 }
 
 }  // namespace

@@ -1,14 +1,13 @@
 #include "rpc/callers/audit_log.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
-#include <ctime>
 #include <future>
 #include <utility>
 
 #include "base/loop/detached.h"
 #include "base/posix/file_watch.h"
+#include "base/text.h"
 
 namespace strata::rpc {
 namespace {
@@ -21,14 +20,10 @@ constexpr uint64_t kMaxBackups = 1000;
 
 // "2026-03-01T10:00:00.123456Z"
 std::string AuditTime(int64_t wall_nanoseconds) {
-  const std::time_t seconds = wall_nanoseconds / 1'000'000'000;
-  std::tm parts = {};
-  gmtime_r(&seconds, &parts);
-  std::array<char, 32> text;
-  const size_t size = std::strftime(text.data(), text.size(), "%FT%T.", &parts);
   const std::string micros =
       std::to_string(1'000'000 + wall_nanoseconds / 1000 % 1'000'000);
-  return std::string(text.data(), size) + micros.substr(1) + "Z";
+  return UtcText(wall_nanoseconds / 1'000'000'000, "%FT%T.") +
+         micros.substr(1) + "Z";
 }
 
 // "audit.2.log", as the rotation of stratad's own log names its files.

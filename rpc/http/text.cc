@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cctype>
 #include <cstdint>
-#include <ctime>
 #include <utility>
 
 #include "base/numbers.h"
@@ -69,13 +68,7 @@ bool SplitTarget(std::string_view target, HttpRequest* request) {
 }
 
 std::string HttpDate(int64_t wall_now) {
-  const auto seconds = static_cast<time_t>(wall_now / 1'000'000'000);
-  std::tm parts = {};
-  gmtime_r(&seconds, &parts);
-  std::array<char, 64> text;
-  const size_t size = std::strftime(text.data(), text.size(),
-                                    "%a, %d %b %Y %H:%M:%S GMT", &parts);
-  return std::string(text.data(), size);
+  return UtcText(wall_now / 1'000'000'000, "%a, %d %b %Y %H:%M:%S GMT");
 }
 
 std::vector<std::string> QueryValues(std::string_view query,

@@ -4,12 +4,10 @@
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 
-#include <array>
-#include <ctime>
-
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/host/allocation.h"
+#include "base/text.h"
 
 namespace strata::archive::s3 {
 namespace {
@@ -45,12 +43,7 @@ std::string UriEncoded(std::string_view text, std::string_view kept) {
 
 // "20130524T000000Z"
 std::string Timestamp(int64_t wall_now) {
-  const auto seconds = static_cast<time_t>(wall_now / 1'000'000'000);
-  std::tm parts = {};
-  gmtime_r(&seconds, &parts);
-  std::array<char, 32> text = {};
-  std::strftime(text.data(), text.size(), "%Y%m%dT%H%M%SZ", &parts);
-  return text.data();
+  return UtcText(wall_now / 1'000'000'000, "%Y%m%dT%H%M%SZ");
 }
 
 }  // namespace
