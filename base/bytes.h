@@ -28,19 +28,19 @@ inline uint64_t LoadLittle64(const char* p) {
   return v;
 }
 inline uint64_t LoadBig64(const char* p) {
-  return __builtin_bswap64(LoadLittle64(p));
+  return std::byteswap(LoadLittle64(p));
 }
 inline uint32_t LoadBig32(const char* p) {
-  return __builtin_bswap32(LoadLittle32(p));
+  return std::byteswap(LoadLittle32(p));
 }
 inline void StoreLittle16(char* p, uint16_t v) { std::memcpy(p, &v, sizeof v); }
 inline void StoreLittle32(char* p, uint32_t v) { std::memcpy(p, &v, sizeof v); }
 inline void StoreLittle64(char* p, uint64_t v) { std::memcpy(p, &v, sizeof v); }
 inline void StoreBig64(char* p, uint64_t v) {
-  StoreLittle64(p, __builtin_bswap64(v));
+  StoreLittle64(p, std::byteswap(v));
 }
 inline void StoreBig32(char* p, uint32_t v) {
-  StoreLittle32(p, __builtin_bswap32(v));
+  StoreLittle32(p, std::byteswap(v));
 }
 
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__,
