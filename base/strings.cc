@@ -4,23 +4,14 @@
 
 namespace strata {
 
-std::vector<std::string> SplitCommas(std::string_view text) {
+std::vector<std::string> Split(std::string_view text, char separator) {
   std::vector<std::string> parts;
-  for (size_t comma = 0; comma != std::string_view::npos;) {
-    comma = text.find(',');
-    parts.emplace_back(text.substr(0, comma));
-    if (comma != std::string_view::npos) text.remove_prefix(comma + 1);
+  while (true) {
+    const size_t end = text.find(separator);
+    parts.emplace_back(text.substr(0, end));
+    if (end == std::string_view::npos) return parts;
+    text.remove_prefix(end + 1);
   }
-  return parts;
-}
-
-std::string JoinCommas(const std::vector<std::string>& parts) {
-  std::string joined;
-  for (const std::string& part : parts) {
-    if (&part != &parts.front()) joined += ',';
-    joined += part;
-  }
-  return joined;
 }
 
 std::string Lower(std::string_view text) {

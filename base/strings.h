@@ -6,10 +6,20 @@
 
 namespace strata {
 
-// "a,b" -> {"a", "b"}; empty parts are kept, "" is {""}.
-std::vector<std::string> SplitCommas(std::string_view text);
-// {"a", "b"} -> "a,b"
-std::string JoinCommas(const std::vector<std::string>& parts);
+// Split("a,b", ',') is {"a", "b"}. Empty parts are kept, so "" gives {""}.
+std::vector<std::string> Split(std::string_view text, char separator);
+
+// Join({"a", "b"}, ", ") is "a, b".
+template <typename Strings = std::vector<std::string>>
+std::string Join(const Strings& parts, std::string_view separator) {
+  std::string joined;
+  std::string_view before;
+  for (const auto& part : parts) {
+    joined.append(before).append(part);
+    before = separator;
+  }
+  return joined;
+}
 
 // Strips leading and trailing whitespace.
 std::string Trimmed(std::string_view text);

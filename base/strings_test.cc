@@ -8,17 +8,17 @@ namespace {
 using Parts = std::vector<std::string>;
 
 TEST(Strings, SplitsAtCommas) {
-  EXPECT_EQ(SplitCommas("a,b"), Parts({"a", "b"}));
-  EXPECT_EQ(SplitCommas("a"), Parts({"a"}));
-  EXPECT_EQ(SplitCommas(""), Parts({""}));
-  EXPECT_EQ(SplitCommas(",a,"), Parts({"", "a", ""}));
+  EXPECT_EQ(Split("a,b", ','), Parts({"a", "b"}));
+  EXPECT_EQ(Split("a", ','), Parts({"a"}));
+  EXPECT_EQ(Split("", ','), Parts({""}));
+  EXPECT_EQ(Split(",a,", ','), Parts({"", "a", ""}));
 }
 
 TEST(Strings, JoinsWithCommas) {
-  EXPECT_EQ(JoinCommas({}), "");
-  EXPECT_EQ(JoinCommas({"a"}), "a");
+  EXPECT_EQ(Join({}, ","), "");
+  EXPECT_EQ(Join({"a"}, ","), "a");
   for (const char* text : {"a,b", "a", ",a,", ",", "a,,b"}) {
-    EXPECT_EQ(JoinCommas(SplitCommas(text)), text);
+    EXPECT_EQ(Join(Split(text, ','), ","), text);
   }
 }
 

@@ -72,7 +72,7 @@ StatusOr<node::RestoreOptions> SoleMember(Env* env,
       .name = node.name,
       .data_dir = node.data_dir,
       .wal_dir = node.wal_dir,
-      .initial_cluster = JoinCommas(pairs),
+      .initial_cluster = Join(pairs, ","),
       .initial_cluster_token = node.initial_cluster_token,
       .initial_advertise_peer_urls = node.initial_advertise_peer_urls,
       // The terms begin again, which clients such as Patroni accept only from a

@@ -67,14 +67,14 @@ Isolation FindIsolation(const QuorumDeps& deps) {
   const std::string& name = deps.options->node.name;
   if (running > voters / 2) {
     return {.text = name + " has no leader, because it is refused by " +
-                    JoinCommas(refusing) + " (docs/recovery.md): " + why,
+                    Join(refusing, ",") + " (docs/recovery.md): " + why,
             .refused = true};
   }
   missing.insert(missing.end(), refusing.begin(), refusing.end());
   return {.text = "the quorum is lost: " + name + " reaches " +
                   std::to_string(voters - missing.size()) + " of " +
                   std::to_string(voters) + " voters, and not " +
-                  JoinCommas(missing) + ". " + node::rejoin::kLostQuorumAdvice};
+                  Join(missing, ",") + ". " + node::rejoin::kLostQuorumAdvice};
 }
 
 void CheckQuorumLater(const QuorumDeps& deps, Loop* loop, Time warn_at) {

@@ -63,8 +63,9 @@ Status UseListedUrls(const discovery::Pause& pause, bool join_existing,
 }
 
 // Fills in the cluster's membership, for a member that has no directory yet.
-Status Join(rpc::HttpClient* client, const discovery::Pause& pause,
-            bool join_existing, node::NodeOptions* options, Logger* logger) {
+Status JoinOrFound(rpc::HttpClient* client, const discovery::Pause& pause,
+                   bool join_existing, node::NodeOptions* options,
+                   Logger* logger) {
   if (options->initial_cluster.empty()) return Status::Ok();
   ASSIGN_OR_RETURN(auto members,
                    node::ParseInitialCluster(options->initial_cluster,
@@ -155,8 +156,8 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
         options.join_existing && !node->join && KnowsNothing(options.env, log);
   }
   if (is_new) {
-    RETURN_IF_ERROR(Join(port->transport_->client(), pause,
-                         options.join_existing, node, logger));
+    RETURN_IF_ERROR(JoinOrFound(port->transport_->client(), pause,
+                                options.join_existing, node, logger));
   }
   port->initial_urls_ = node->initial_advertise_peer_urls;
   return port;

@@ -124,8 +124,8 @@ void WarnIfMoved(const node::NodeOptions& options, const node::Node& node,
       "`stratactl member update`. If most have, start all with --recover-from "
       "and --recovery-id; `stratactl cluster recover --dry-run` shows which "
       "one to name",
-      {{"peer-urls", JoinCommas(options.initial_advertise_peer_urls)},
-       {"in-member-list", JoinCommas(self->second.peer_urls)}});
+      {{"peer-urls", Join(options.initial_advertise_peer_urls, ",")},
+       {"in-member-list", Join(self->second.peer_urls, ",")}});
 }
 
 // A member that is about to found or join a cluster has no log entry, and

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/cli/strings.h"
+#include "base/strings.h"
 
 namespace strata::line {
 namespace {
@@ -28,7 +29,7 @@ std::string FlagNames(const Command& command) {
   for (const Flag* flag : command.AllFlags()) {
     if (!flag->hidden) names.push_back("--" + flag->name);
   }
-  return text::Joined(names, " ");
+  return Join(names, " ");
 }
 
 // Returns all commands ("'lease grant'") except help, which takes the others'
@@ -55,8 +56,7 @@ std::string ValueCases(const Command& root) {
       if (flag.words.empty()) {
         others += (others.empty() ? "" : "|") + typed;
       } else {
-        cases += "    " + typed +
-                 ") found=" + Quote(text::Joined(flag.words, " ")) +
+        cases += "    " + typed + ") found=" + Quote(Join(flag.words, " ")) +
                  "; return ;;\n";
       }
     }
@@ -71,8 +71,8 @@ std::string ValueCases(const Command& root) {
 std::string WordsFunction(const Command& root) {
   std::string words;
   Walk(root, [&](const Command& command) {
-    words += "    " + Quote(command.path()) + ")\n      names=" +
-             Quote(text::Joined(command.SubcommandNames(), " ")) +
+    words += "    " + Quote(command.path()) +
+             ")\n      names=" + Quote(Join(command.SubcommandNames(), " ")) +
              "\n      flags=" + Quote(FlagNames(command)) + " ;;\n";
   });
   return "__" + root.name() +
@@ -82,7 +82,7 @@ std::string WordsFunction(const Command& root) {
          "    next=\"${place:+$place }$word\"\n"
          "    case \"$next\" in\n"
          "      " +
-         text::Joined(Paths(root), "|") +
+         Join(Paths(root), "|") +
          ") place=$next ;;\n"
          "    esac\n"
          "  done\n"
@@ -155,7 +155,7 @@ std::string FishCompletion(const Command& root) {
                     "    for word in (commandline -opc)[2..-1]\n"
                     "        set -l next (string trim -- \"$place $word\")\n"
                     "        contains -- \"$next\" " +
-                    text::Joined(Paths(root), " ") +
+                    Join(Paths(root), " ") +
                     "\n"
                     "        and set place $next\n"
                     "    end\n"
@@ -178,8 +178,7 @@ std::string FishCompletion(const Command& root) {
       if (flag.hidden) continue;
       out += "complete -c " + name + (is_root ? "" : when) + " -l " + flag.name;
       if (flag.letter != 0) out += std::string(" -s ") + flag.letter;
-      if (!flag.words.empty())
-        out += " -x -a " + Quote(text::Joined(flag.words, " "));
+      if (!flag.words.empty()) out += " -x -a " + Quote(Join(flag.words, " "));
       if (flag.words.empty() && !flag.is_switch()) out += " -r";
       out += " -d " + Quote(flag.help) + "\n";
     }
@@ -191,7 +190,7 @@ std::string PowerShellCompletion(const Command& root) {
   std::string table;
   Walk(root, [&table](const Command& command) {
     table += "    " + Quote(command.path()) + " = " +
-             Quote(text::Joined(command.SubcommandNames(), " ")) + ", " +
+             Quote(Join(command.SubcommandNames(), " ")) + ", " +
              Quote(FlagNames(command)) + "\n";
   });
   return "Register-ArgumentCompleter -Native -CommandName " + root.name() +

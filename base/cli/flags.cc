@@ -105,7 +105,7 @@ Flag* Flags::AddChoice(const std::string& name, std::string* target,
       return Status::Ok();
     }
     *target = value;
-    return InvalidArgumentError("expected one of " + JoinCommas(words));
+    return InvalidArgumentError("expected one of " + Join(words, ","));
   };
   return flag;
 }
@@ -146,7 +146,7 @@ Flag* Flags::Add(const std::string& name, std::vector<std::string>* target,
     }
     return Status::Ok();
   };
-  return AddCustom(name, JoinCommas(*target), help, set, Kind::kList);
+  return AddCustom(name, Join(*target, ","), help, set, Kind::kList);
 }
 
 const Flag* Flags::Find(std::string_view name) const {

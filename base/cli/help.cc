@@ -6,6 +6,7 @@
 
 #include "base/cli/parse.h"
 #include "base/cli/strings.h"
+#include "base/strings.h"
 
 namespace strata::line {
 namespace {
@@ -63,7 +64,7 @@ std::string Columns(const Rows& rows) {
 std::string SummaryOf(const Command& command) {
   constexpr size_t kSummaryColumns = 64;
   if (command.commands().empty()) return command.about();
-  const std::string names = text::Joined(command.SubcommandNames(), ", ");
+  const std::string names = Join(command.SubcommandNames(), ", ");
   const std::string both = command.about() + ": " + names;
   return both.size() <= kSummaryColumns ? both : names;
 }

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/strings.h"
 
 namespace strata::text {
 
@@ -28,7 +29,7 @@ size_t Edits(std::string_view a, std::string_view b) {
 
 std::vector<std::string> ParseList(std::string_view text) {
   std::vector<std::string> parts;
-  for (const std::string& part : SplitCommas(text)) {
+  for (const std::string& part : Split(text, ',')) {
     if (std::string trimmed = Trimmed(part); !trimmed.empty()) {
       parts.push_back(std::move(trimmed));
     }

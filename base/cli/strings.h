@@ -13,16 +13,6 @@ namespace strata::text {
 // "a, b," is {"a", "b"}.
 std::vector<std::string> ParseList(std::string_view text);
 
-template <typename Strings>
-std::string Joined(const Strings& strings, std::string_view between) {
-  std::string text;
-  for (const std::string& one : strings) {
-    if (&one != &*strings.begin()) text += between;
-    text += one;
-  }
-  return text;
-}
-
 // "25 kB"
 std::string HumanBytes(uint64_t bytes);
 // "1 key", "2 keys"

@@ -179,7 +179,7 @@ StatusOr<std::vector<ClusterSpec>> ClusterFlags::Specs(
 }
 
 std::string DescribeCluster(const ClusterSpec& spec) {
-  std::string text = JoinCommas(spec.caller.cluster.endpoints);
+  std::string text = Join(spec.caller.cluster.endpoints, ",");
   if (const auto& servers = spec.servers) {
     text = servers->program;
     for (const std::string& flag : servers->flags) text += " " + flag;

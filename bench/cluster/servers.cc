@@ -206,7 +206,7 @@ std::vector<std::string> LocalServers::CommandOf(
       "--advertise-client-urls=" + member.client_url,
       "--listen-peer-urls=" + member.peer_url,
       "--initial-advertise-peer-urls=" + member.peer_url,
-      "--initial-cluster=" + JoinCommas(peers),
+      "--initial-cluster=" + Join(peers, ","),
       "--initial-cluster-state=" + state,
       "--quota-backend-bytes=" + std::to_string(kLocalQuotaBytes),
       "--log-level=error"};

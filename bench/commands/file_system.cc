@@ -46,7 +46,7 @@ StatusOr<FileSystem> InspectFileSystem(const std::string& directory) {
     return FileSystem{mount.type,
                       mount.type != "tmpfs" && mount.type != "ramfs"};
   }
-  for (const std::string& option : SplitCommas(mount.options)) {
+  for (const std::string& option : Split(mount.options, ',')) {
     if (option == "volatile" || option == "fsync=volatile") {
       return FileSystem{"a volatile overlay, which ignores syncs", false};
     }

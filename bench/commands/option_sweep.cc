@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/cli/strings.h"
+#include "base/strings.h"
 #include "base/text.h"
 #include "bench/commands/option_workloads.h"
 #include "bench/commands/scratch_directory.h"
@@ -82,7 +83,7 @@ bool IsOptionWorkload(const std::string& name) {
 
 // The names in arguments such as "page-size,mlock" and "compression".
 std::vector<std::string> NamesIn(const std::vector<std::string>& arguments) {
-  std::string names = Lower(text::Joined(arguments, ","));
+  std::string names = Lower(Join(arguments, ","));
   // Accept the library's spelling too, such as page_size.
   std::ranges::replace(names, '_', '-');
   return text::ParseList(names);
@@ -189,7 +190,7 @@ StatusOr<Report> SweepOptions(const Context& context,
                            .row_limit = options.drive.duration,
                            .seed = options.drive.seed,
                            .monitor = context.monitor};
-  Report report{.title = "stratabench: sweep of " + text::Joined(names, ", "),
+  Report report{.title = "stratabench: sweep of " + Join(names, ", "),
                 .settings = flags.DescribeStorage()};
   report.settings.insert(
       report.settings.end(),

@@ -5,7 +5,7 @@
 #include <cctype>
 #include <span>
 
-#include "base/cli/strings.h"
+#include "base/strings.h"
 #include "bench/measure/format.h"
 #include "bench/report/summary.h"
 #include "bench/report/verdicts.h"
@@ -129,18 +129,18 @@ Effects EffectsOf(const OptionWorkload& workload, const TargetSummary& choice,
 std::string Describe(const std::string& label, const Effects& effects) {
   std::vector<std::string> clauses;
   if (!effects.gains.empty()) {
-    clauses.push_back("lowers " + text::Joined(effects.gains, ", "));
+    clauses.push_back("lowers " + Join(effects.gains, ", "));
   }
   if (!effects.costs.empty()) {
-    clauses.push_back("raises " + text::Joined(effects.costs, ", "));
+    clauses.push_back("raises " + Join(effects.costs, ", "));
   }
   std::string text;
   if (!clauses.empty()) {
-    text = " The value " + label + " " + text::Joined(clauses, ", but ") + ".";
+    text = " The value " + label + " " + Join(clauses, ", but ") + ".";
   }
   if (!effects.unsure.empty()) {
     text += " More --rounds would show whether " + label + " really changes " +
-            text::Joined(effects.unsure, ", ") + ".";
+            Join(effects.unsure, ", ") + ".";
   }
   return text.empty() ? " The difference to " + label +
                             " is within the noise, or less than a tenth."
@@ -168,10 +168,9 @@ void AddSettings(std::span<const OptionChoice* const> choices,
   }
   lines->insert(
       lines->end(),
-      {"    stratad  " + text::Joined(flags, " "),
-       "    C++      " + text::Joined(code, " "),
-       "    Python   strata.open(path, " + text::Joined(python, ", ") + ")",
-       "    C        {" + text::Joined(c, ", ") + ", NULL}"});
+      {"    stratad  " + Join(flags, " "), "    C++      " + Join(code, " "),
+       "    Python   strata.open(path, " + Join(python, ", ") + ")",
+       "    C        {" + Join(c, ", ") + ", NULL}"});
 }
 
 // Returns the choice to use, or null for the default. REQUIRES: the targets are

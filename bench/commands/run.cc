@@ -67,13 +67,12 @@ class RunCommand {
     command->flags.Group("Embedded engines");
     command->flags
         .Add("engine", &engines_,
-             "The engines to compare: " + text::Joined(StoreNames(), ", ") +
-                 ", or all")
+             "The engines to compare: " + Join(StoreNames(), ", ") + ", or all")
         ->words = StoreNames();
     command->flags
         .Add("rows", &suite_.rows,
              "For the workload embedded: rows of its table, or the groups " +
-                 text::Joined(SuiteRows::Groups(), ", ") +
+                 Join(SuiteRows::Groups(), ", ") +
                  ". For history: shapes and reads")
         ->words = SuiteRows::Groups();
     AddDataFlags(&command->flags, "embedded and history", &data_,
@@ -88,7 +87,7 @@ class RunCommand {
           "name a workload, as in 'stratabench run ycsb-a'; --help lists them");
     }
     RETURN_IF_ERROR(flags_.Validate());
-    suite_.rows = text::ParseList(Lower(JoinCommas(suite_.rows)));
+    suite_.rows = text::ParseList(Lower(Join(suite_.rows, ",")));
     suite_.cgroup = flags_.options.cgroup;
     suite_.json_values = !command_->flags.Given("compressibility");
     for (const CustomWorkload& custom : extension_.workloads) {
@@ -98,7 +97,7 @@ class RunCommand {
       }
       if (custom.run) return custom.run(context, flags_.options);
       return custom.run_engines(
-          context, {text::ParseList(Lower(JoinCommas(engines_))), suite_.rows,
+          context, {text::ParseList(Lower(Join(engines_, ","))), suite_.rows,
                     data_, data_fields_, &flags_});
     }
     const bool has_data = command_->flags.Given("data");
@@ -118,12 +117,11 @@ class RunCommand {
     if (other_targets && !command_->flags.Given("engine")) return engines;
     const std::vector<std::string> known = StoreNames();
     for (const std::string& name :
-         text::ParseList(Lower(JoinCommas(engines_)))) {
+         text::ParseList(Lower(Join(engines_, ",")))) {
       if (name == "all") return known;
       if (std::ranges::count(known, name) == 0) {
         return InvalidArgumentError("--engine: unknown engine " + Quoted(name) +
-                                    "; choose from " +
-                                    text::Joined(known, ", "));
+                                    "; choose from " + Join(known, ", "));
       }
       if (std::ranges::count(engines, name) == 0) engines.push_back(name);
     }
@@ -218,9 +216,8 @@ class RunCommand {
     const bool runs_suite = suite != workloads.end();
     context.flags->Use({"engine"});
     if (runs_suite) context.flags->Use({"rows", "cgroup"});
-    Report report{
-        .title = "stratabench: " + text::Joined(context.arguments, ", "),
-        .settings = {flags_.DescribeRounds()}};
+    Report report{.title = "stratabench: " + Join(context.arguments, ", "),
+                  .settings = {flags_.DescribeRounds()}};
     std::vector<Setting>& settings = report.settings;
     std::unique_ptr<ScratchDirectory> scratch;
     StoreOptions store;

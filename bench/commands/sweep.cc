@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/cli/strings.h"
+#include "base/strings.h"
 #include "base/text.h"
 #include "bench/commands/experiment.h"
 #include "bench/commands/option_sweep.h"
@@ -103,7 +104,7 @@ class SweepCommand {
       return InvalidArgumentError("--vary " + foreign->option +
                                   " has no effect on " + engine_ +
                                   "; change --engine, or choose from " +
-                                  text::Joined(OptionNames(engine_), ", "));
+                                  Join(OptionNames(engine_), ", "));
     }
     StatusOr<Report> measured = Measure(context);
     if (measured.status().code() == Code::kNotFound) {
@@ -146,7 +147,7 @@ class SweepCommand {
     }
     return InvalidArgumentError("--metric: " + spec.name + " has no metric " +
                                 Quoted(metric_) + "; choose from " +
-                                text::Joined(names, ", "));
+                                Join(names, ", "));
   }
 
   void AddTrials(const WorkloadSpec& workload, const StoreOptions& base,
@@ -172,9 +173,9 @@ class SweepCommand {
                      ScratchDirectory::Create(flags_.options.directory,
                                               flags_.SpaceNeeded(workloads)));
     const StoreOptions store = flags_.StoreOptionsIn(scratch->path());
-    Report report{.title = "stratabench: sweep of " +
-                           text::Joined(context.arguments, ", "),
-                  .settings = flags_.DescribeStorage()};
+    Report report{
+        .title = "stratabench: sweep of " + Join(context.arguments, ", "),
+        .settings = flags_.DescribeStorage()};
     report.settings.push_back(flags_.DescribeRounds());
     report.settings.push_back({"engine", DescribeStore(engine_, store)});
     std::vector<Trial> trials;

@@ -107,7 +107,7 @@ void WorkloadFlags::AddTo(line::Flags* flags) {
   flags->AddCustom(
       "set", "",
       "NAME=VALUE: an option of an engine; may be repeated. Names: " +
-          text::Joined(AllOptionNames(), ", "),
+          Join(AllOptionNames(), ", "),
       [this](const std::string& text) {
         ASSIGN_OR_RETURN(const Setting option, SplitSetting(text));
         tuning_.push_back(option);
@@ -179,8 +179,8 @@ void WorkloadFlags::AddWorkloadGroup(line::Flags* flags) {
   };
   const std::vector<std::string> distributions(kDistributionNames.begin(),
                                                kDistributionNames.end());
-  add_field("distribution", "Of keys: " + text::Joined(distributions, ", "))
-      ->words = distributions;
+  add_field("distribution", "Of keys: " + Join(distributions, ", "))->words =
+      distributions;
   add_field("compressibility",
             "The part of a value that compression can remove, such as 50%");
   add_field("batch", "Changes in one write");

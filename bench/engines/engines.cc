@@ -10,8 +10,8 @@
 #include <thread>
 #include <utility>
 
-#include "base/cli/strings.h"
 #include "base/env.h"
+#include "base/strings.h"
 #include "base/text.h"
 #include "bench/engines/peer_options.h"
 #include "bench/engines/strata_store.h"
@@ -188,8 +188,7 @@ Status CheckOption(const Setting& option) {
                                         : CheckPeerOption(engine, option);
   }
   return InvalidArgumentError("unknown option " + Quoted(option.name) +
-                              "; choose from " +
-                              text::Joined(AllOptionNames(), ", "));
+                              "; choose from " + Join(AllOptionNames(), ", "));
 }
 
 StatusOr<std::unique_ptr<Store>> OpenStore(const std::string& engine,

@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/cli/strings.h"
 #include "base/env.h"
 #include "base/random.h"
+#include "base/strings.h"
 #include "base/text.h"
 #include "bench/engines/engines.h"
 #include "bench/engines/low_memory_suite.h"
@@ -401,7 +401,7 @@ Status ValidateRecordsRows(const std::vector<std::string>& rows) {
   for (const std::string& row : rows) {
     if (std::ranges::count(known, row) > 0) continue;
     return InvalidArgumentError("--data has no row " + Quoted(row) +
-                                "; choose from " + text::Joined(known, ", "));
+                                "; choose from " + Join(known, ", "));
   }
   return Status::Ok();
 }

@@ -6,7 +6,7 @@
 
 #include "base/byte_size.h"
 #include "base/cli/flags.h"
-#include "base/cli/strings.h"
+#include "base/strings.h"
 #include "base/text.h"
 #include "bench/workloads/workload_file.h"
 #include "strata/db.h"
@@ -23,7 +23,7 @@ void AddEnumOption(line::Flags* flags, const std::string& name, Enum* target,
       *target = static_cast<Enum>(i);
       return Status::Ok();
     }
-    return InvalidArgumentError("expected one of " + JoinCommas(words));
+    return InvalidArgumentError("expected one of " + Join(words, ","));
   });
 }
 
@@ -67,8 +67,7 @@ Status SetStrataOption(const Setting& option, DbOptions* options) {
   line::Flag* const flag = flags.Find(option.name);
   if (flag == nullptr) {
     return InvalidArgumentError("unknown option " + Quoted(option.name) +
-                                "; choose from " +
-                                text::Joined(flags.Names(), ", "));
+                                "; choose from " + Join(flags.Names(), ", "));
   }
   Status status = flag->SetAsPflag(option.value);
   const uint32_t page_bytes = options->btree.page_size;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "base/cli/strings.h"
+#include "base/strings.h"
 #include "base/text.h"
 #include "bench/measure/format.h"
 
@@ -96,7 +96,7 @@ Status SuiteRows::Validate(const std::vector<std::string>& names) {
   for (const std::string& name : names) {
     if (std::ranges::count(known, name) > 0) continue;
     return InvalidArgumentError("unknown row " + Quoted(name) +
-                                "; choose from " + text::Joined(known, ", "));
+                                "; choose from " + Join(known, ", "));
   }
   return Status::Ok();
 }

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/cli/strings.h"
+#include "base/strings.h"
 #include "base/text.h"
 #include "bench/commands/scratch_directory.h"
 #include "bench/commands/workload_flags.h"
@@ -42,7 +42,7 @@ Status CheckNames(const NameList& given, const NameList& known) {
   for (const std::string& name : given) {
     if (name == "all" || std::ranges::count(known, name) > 0) continue;
     return InvalidArgumentError("history has no " + Quoted(name) +
-                                "; choose from " + text::Joined(known, ", "));
+                                "; choose from " + Join(known, ", "));
   }
   return Status::Ok();
 }

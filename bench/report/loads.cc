@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/cli/numbers.h"
-#include "base/cli/strings.h"
+#include "base/strings.h"
 #include "base/text.h"
 
 namespace strata::bench {
@@ -97,7 +97,7 @@ std::string OnlyIn(const Clauses& own, const Clauses& other) {
     if (std::ranges::count(other, clause) == 0)
       quoted.push_back('"' + clause + '"');
   }
-  return text::Joined(quoted, " and ");
+  return Join(quoted, " and ");
 }
 
 }  // namespace

@@ -4,7 +4,7 @@
 #include <set>
 #include <span>
 
-#include "base/cli/strings.h"
+#include "base/strings.h"
 #include "base/text.h"
 #include "bench/measure/format.h"
 #include "bench/measure/statistics.h"
@@ -56,14 +56,13 @@ std::string Winner(const std::vector<Contender>& ranked) {
   }
   if (!overlapping.empty()) {
     return "no winner. " + best.name + " had the best median " + metric +
-           ", but the difference to " + text::Joined(overlapping, ", ") +
+           ", but the difference to " + Join(overlapping, ", ") +
            " is within the noise. More --rounds may decide it.";
   }
   if (!behind.empty()) {
     return best.name + " had the best " + metric +
            " in every round, but these are too few to rule out that " +
-           text::Joined(behind, ", ") +
-           " lost by chance. More --rounds may decide it.";
+           Join(behind, ", ") + " lost by chance. More --rounds may decide it.";
   }
   const Contender& second = ranked[1];
   const std::string ratio =

@@ -69,8 +69,7 @@ Status UnknownField(const std::string& field) {
   const std::string hint = text::DidYouMean(field, FieldNames());
   return InvalidArgumentError(
       "unknown setting" +
-      (hint.empty() ? "; choose from " + text::Joined(FieldNames(), ", ")
-                    : hint));
+      (hint.empty() ? "; choose from " + Join(FieldNames(), ", ") : hint));
 }
 
 bool IsOperation(const std::string& field) {
@@ -229,8 +228,9 @@ Status SetWorkloadField(const std::string& field, const std::string& value,
     if (found == kDistributionNames.end()) {
       return InvalidArgumentError(
           "expected one of " +
-          JoinCommas(std::vector<std::string>(kDistributionNames.begin(),
-                                              kDistributionNames.end())));
+          Join(std::vector<std::string>(kDistributionNames.begin(),
+                                        kDistributionNames.end()),
+               ","));
     }
     spec->distribution =
         static_cast<Distribution>(found - kDistributionNames.begin());

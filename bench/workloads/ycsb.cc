@@ -128,7 +128,7 @@ class YcsbReader {
     NormalizeProportions();
     if (!ignored_.empty()) {
       Warn("these properties have no meaning here, and are ignored: " +
-           text::Joined(ignored_, ", "));
+           Join(ignored_, ", "));
     }
     return Status::Ok();
   }

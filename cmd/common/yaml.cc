@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "base/cli/encoding.h"
-#include "base/cli/strings.h"
 #include "base/numbers.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -219,7 +218,7 @@ StatusOr<std::string> YamlNode::AsFlagValue() const {
     }
     parts.push_back(element.scalar);
   }
-  return JoinCommas(parts);
+  return Join(parts, ",");
 }
 
 // The cause may be in the line itself or the previous one, or be a "//" comment

@@ -63,7 +63,7 @@ void AddCommands(Command* root) {
 std::string ConnectionArguments(const Settings& settings, const Flags& flags) {
   const auto text = [](bool on) { return on ? "true" : "false"; };
   const std::pair<std::string, std::string> values[] = {
-      {"endpoints ", JoinCommas(settings.endpoints)},
+      {"endpoints ", Join(settings.endpoints, ",")},
       {"context ", settings.context},
       {"user ", settings.user.substr(0, settings.user.find(':'))},
       {"cacert ", settings.cacert},

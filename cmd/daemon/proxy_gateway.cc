@@ -68,7 +68,7 @@ Status ServeGateway(GatewayFlags* flags, const ProxyProcess& process,
                    proxy::TcpGateway::Start(*options));
   logger->Info(
       "ready to proxy client requests",
-      {{"address", options->listen_address}, {"endpoints", JoinCommas(names)}});
+      {{"address", options->listen_address}, {"endpoints", Join(names, ",")}});
   NotifyReady(process.notify_socket).IgnoreError();  // best effort
   process.wait(logger);
   return Status::Ok();

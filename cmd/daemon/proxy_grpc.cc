@@ -275,7 +275,7 @@ Status ServeGrpcProxy(GrpcProxyFlags* flags, const ProxyProcess& process,
                    proxy::GrpcProxy::Start(*options));
   logger->Info("started gRPC proxy",
                {{"address", options->listen_address},
-                {"endpoints", JoinCommas(options->cluster.endpoints)}});
+                {"endpoints", Join(options->cluster.endpoints, ",")}});
   NotifyReady(process.notify_socket).IgnoreError();  // best effort
   process.wait(logger);
   proxy->Shutdown(kProxyGrace);

@@ -43,9 +43,9 @@ void LogStart(const StratadOptions& options, Logger* logger) {
                 {"git-sha", SourceCommit()},
                 {"name", options.node.name},
                 {"data-dir", options.node.data_dir},
-                {"listen-client-urls", JoinCommas(options.listen_client_urls)},
+                {"listen-client-urls", Join(options.listen_client_urls, ",")},
                 {"advertise-client-urls",
-                 JoinCommas(options.node.advertise_client_urls)}});
+                 Join(options.node.advertise_client_urls, ",")}});
 }
 
 }  // namespace

@@ -36,7 +36,7 @@ StatusOr<std::vector<std::string>> ObjectNames(
     }
     return names;
   }
-  for (const std::string& kind : SplitCommas(words[0])) {
+  for (const std::string& kind : Split(words[0], ',')) {
     if (kind.empty())
       return InvalidArgumentError(QuotedShort(words[0]) + " has an empty KIND");
     if (words.size() == 1) add(kind);

@@ -261,7 +261,7 @@ std::string SuggestWriter(const std::string& name, const Writers& asked,
   }
   if (!listed.empty()) {
     return wildcards + " The " + asked.noun + "s include " +
-           text::Joined(listed, ", ") + ".";
+           Join(listed, ", ") + ".";
   }
   return wildcards +
          " --made-by selects the name that a writer gave with --by, and "

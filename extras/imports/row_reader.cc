@@ -6,7 +6,6 @@
 #include <set>
 
 #include "base/cli/encoding.h"
-#include "base/cli/strings.h"
 #include "base/json/json.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -234,7 +233,7 @@ StatusOr<const DataRow::Field*> DataRow::Require(std::string_view name,
   for (const Field& field : fields) names.push_back(field.name);
   return InvalidArgumentError("there is no field " + QuotedShort(name) +
                               "; set " + std::string(flag) + " to one of " +
-                              QuotedShort(Joined(names, ", "), 500));
+                              QuotedShort(Join(names, ", "), 500));
 }
 
 StatusOr<std::string> DataRow::Scalar(std::string_view name,
@@ -258,7 +257,7 @@ Status RowReader::DetectFormat() {
     is_array_ = first < head.size() && head[first] == '[';
     return Status::Ok();
   }
-  header_text_ = Joined(header_, ",");
+  header_text_ = Join(header_, ",");
   separator_ = options_.escaped && head.find('\t') < head.find('\n')
                    ? '\t'
                    : CsvSeparator(head, header_.size(), &fitting_);

@@ -55,7 +55,7 @@ Status EndpointSync::Take(const StatusOr<std::string>& answer) {
   }
   if (urls.empty()) return NotFoundError("no member has a client URL");
   if (urls == channel_->endpoints()) return Status::Ok();
-  logger_->Info("synced the endpoints", {{"endpoints", JoinCommas(urls)}});
+  logger_->Info("synced the endpoints", {{"endpoints", Join(urls, ",")}});
   return channel_->SetEndpoints(urls);
 }
 

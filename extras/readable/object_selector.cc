@@ -105,7 +105,7 @@ StatusOr<ObjectSelector> ObjectSelector::Parse(
   for (const CommonKind& common : kCommonKinds) {
     if (dot != kNone && WithoutVersion(selector.group_) != common.group)
       continue;
-    if (std::ranges::count(SplitCommas(common.short_names), selector.kind_) ==
+    if (std::ranges::count(Split(common.short_names, ','), selector.kind_) ==
             0 &&
         !NamesResource(selector.kind_, common.plural))
       continue;

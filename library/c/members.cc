@@ -102,8 +102,8 @@ StatusOr<const strata_member_list*> GetMemberList(const MemberStore& store) {
     result->members.push_back(
         {.id = member.id.value(),
          .name = result->Keep(member.name),
-         .peer_urls = result->Keep(JoinCommas(member.peer_urls)),
-         .client_urls = result->Keep(JoinCommas(member.client_urls)),
+         .peer_urls = result->Keep(Join(member.peer_urls, ",")),
+         .client_urls = result->Keep(Join(member.client_urls, ",")),
          .is_learner = member.is_learner});
     result->pointers.push_back(&result->members.back());
   }

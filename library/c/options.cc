@@ -160,7 +160,7 @@ Status Parse(std::string_view text, std::optional<Level>* field) {
 Status Parse(std::string_view text, std::map<std::string, std::string>* peers) {
   peers->clear();
   if (text.empty()) return Status::Ok();
-  for (const std::string& peer : SplitCommas(text)) {
+  for (const std::string& peer : Split(text, ',')) {
     const size_t equals = peer.find('=');
     if (equals == std::string::npos ||
         !peers->emplace(peer.substr(0, equals), peer.substr(equals + 1))
@@ -437,7 +437,7 @@ const strata_error* strata_parse_size(const char* name, const char* text,
 
 Status CheckLocation(const char* name, const char* location) {
   if (location == nullptr) return NullError(name);
-  return std::ranges::any_of(SplitCommas(location), IsPostgresUrl)
+  return std::ranges::any_of(Split(location, ','), IsPostgresUrl)
              ? MisplacedUrlError(name)
              : Status::Ok();
 }

@@ -47,7 +47,7 @@ const strata_error* strata_connect(const char* endpoints,
   return Create(db, [&]() -> StatusOr<strata_db*> {
     RETURN_IF_ERROR(CheckLocation("endpoints", endpoints));
     ASSIGN_OR_RETURN(ClientOptions parsed, ParseClientOptions(options));
-    parsed.endpoints = SplitCommas(endpoints);
+    parsed.endpoints = Split(endpoints, ',');
     ASSIGN_OR_RETURN(auto client, Client::Connect(parsed));
     return NewHandle<Store>(std::move(client));
   });

@@ -46,7 +46,7 @@ Status ClusterDb::NoLeaderError() const {
     if (id == id_ || transport_ == nullptr || transport_->Active(id)) continue;
     unreachable += unreachable.empty() ? ", and no connection to " : " or ";
     if (!peer.name.empty()) unreachable += peer.name + " at ";
-    unreachable += JoinCommas(peer.peer_urls);
+    unreachable += Join(peer.peer_urls, ",");
   }
   return UnavailableError(
       "there is no leader" + unreachable +
@@ -156,7 +156,7 @@ std::string ClusterDb::DescribeMove(const std::string& peer_url) const {
     return "";
   }
   return "MemberOptions::peers has this member at " + peer_url +
-         ", but its cluster dials " + JoinCommas(self->second.peer_urls) +
+         ", but its cluster dials " + Join(self->second.peer_urls, ",") +
          "; to move it, call UpdateMember on another member; to start a copy "
          "as a cluster of its own, set recover_from";
 }

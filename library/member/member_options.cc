@@ -151,7 +151,7 @@ Status SetPeers(const MemberOptions& options, ServerOptions* server) {
   if (pairs.empty()) return Status::Ok();
   server->serve_peers = true;
   server->join_existing = options.join;
-  server->node.initial_cluster = JoinCommas(pairs);
+  server->node.initial_cluster = Join(pairs, ",");
   server->node.initial_advertise_peer_urls = {own_url};
   return Status::Ok();
 }

@@ -85,9 +85,9 @@ StatusOr<snapshot::MemberRecord> FindLocalMember(
     if (member.name != name) continue;
     if (member.peer_urls == advertise_peer_urls) return member;
     return InvalidArgumentError("--initial-cluster has " + member.name + "=" +
-                                JoinCommas(member.peer_urls) +
+                                Join(member.peer_urls, ",") +
                                 " but --initial-advertise-peer-urls is " +
-                                JoinCommas(advertise_peer_urls));
+                                Join(advertise_peer_urls, ","));
   }
   return InvalidArgumentError("couldn't find local name \"" +
                               std::string(name) +

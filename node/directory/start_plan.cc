@@ -82,7 +82,7 @@ std::string PeersWithoutLog(const std::vector<Peer>& peers, bool only_silent) {
     if (!peer.log && !(only_silent && peer.responds))
       names.push_back(peer.name);
   }
-  return JoinCommas(names);
+  return Join(names, ",");
 }
 
 // For the member that --recover-from names, if no other can elect a leader.
@@ -337,7 +337,7 @@ StartPlan PlanFirstData(const StartFacts& facts) {
     return WaitBecause(
         Cause::kPeerRestores,
         "not founding an empty cluster while " +
-            JoinCommas(facts.restoring_peers) +
+            Join(facts.restoring_peers, ",") +
             " may have a backup to restore. If this lasts, give all members "
             "the same --restore-* and --archive-* flags");
   }

@@ -109,7 +109,7 @@ Status Match(const JoinRequest& request, Names* names,
       return FailedPreconditionError(
           "error validating peerURLs: unmatched member while checking PeerURLs "
           "(peer URL [" +
-          JoinCommas(wanted.peer_urls) +
+          Join(wanted.peer_urls, ",") +
           "] of --initial-cluster is no member's)");
     }
     if (wanted.name == request.name) cluster->self = found->id;

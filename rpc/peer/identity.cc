@@ -44,7 +44,7 @@ std::vector<HttpRequest::Header> RequestHeaders(const PeerIdentity& self,
       {std::string(kClusterHeader), HexId(self.cluster.value())}};
   if (to.has_value()) headers.emplace_back("X-Raft-To", HexId(to->value()));
   if (!self.peer_urls.empty()) {
-    headers.emplace_back("X-PeerURLs", JoinCommas(self.peer_urls));
+    headers.emplace_back("X-PeerURLs", Join(self.peer_urls, ","));
   }
   return headers;
 }
@@ -100,7 +100,7 @@ std::optional<Sender> SenderOf(const HttpRequest& request) {
   if (from == nullptr || urls == nullptr || urls->empty()) return std::nullopt;
   const auto id = ParseHexId(*from);
   if (!id.has_value()) return std::nullopt;
-  return Sender{MemberId(*id), SplitCommas(*urls)};
+  return Sender{MemberId(*id), Split(*urls, ',')};
 }
 
 }  // namespace strata::rpc::peer

@@ -115,7 +115,7 @@ std::shared_ptr<Peer> HttpTransport::MakePeer(MemberId member,
   if (!stranger) {
     logger_->Info("added remote peer",
                   {{"remote-peer-id", HexId(member.value())},
-                   {"remote-peer-urls", JoinCommas(urls)}});
+                   {"remote-peer-urls", Join(urls, ",")}});
   }
   return std::make_shared<Peer>(Peer::Options{
       .member = member,

@@ -39,7 +39,7 @@ std::string SanList(const std::vector<std::string>& hosts) {
         address.empty() ? "DNS:" + Lower(host) : "IP:" + address;
     if (std::ranges::count(names, name) == 0) names.push_back(name);
   }
-  return JoinCommas(names);
+  return Join(names, ",");
 }
 
 bool AddExtensions(X509* certificate, X509* issuer,

@@ -20,7 +20,7 @@ line::Outcome SetPeerUrls(const std::string& urls,
     return line::Outcome::BadArguments("member peer urls not provided");
   }
   RETURN_IF_ERROR(daemon::ParseUrls(urls).status());
-  for (const std::string& url : SplitCommas(urls)) *target->Add() = url;
+  for (const std::string& url : Split(urls, ',')) *target->Add() = url;
   return {};
 }
 
@@ -44,7 +44,7 @@ void PrintVariables(const std::string& name, const std::string& peer_urls,
     }
   }
   *out << "\nETCD_NAME=" << Quoted(name)
-       << "\nETCD_INITIAL_CLUSTER=" << Quoted(JoinCommas(cluster))
+       << "\nETCD_INITIAL_CLUSTER=" << Quoted(Join(cluster, ","))
        << "\nETCD_INITIAL_ADVERTISE_PEER_URLS=" << Quoted(peer_urls)
        << "\nETCD_INITIAL_CLUSTER_STATE=\"existing\"\n";
 }

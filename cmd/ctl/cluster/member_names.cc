@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/cli/numbers.h"
-#include "base/cli/strings.h"
+#include "base/strings.h"
 #include "base/text.h"
 
 namespace strata::ctl {
@@ -34,13 +34,12 @@ StatusOr<uint64_t> FindMember(const Members& members, const std::string& word) {
   }
   if (ids.size() == 1) return named;
   if (!ids.empty()) {
-    return InvalidArgumentError(
-        "several members are named " + Quoted(word) +
-        "; give one of their IDs: " + text::Joined(ids, ", "));
+    return InvalidArgumentError("several members are named " + Quoted(word) +
+                                "; give one of their IDs: " + Join(ids, ", "));
   }
   std::ranges::sort(labels);
   return NotFoundError("no member has the name or ID " + Quoted(word) +
-                       "; the members are " + text::Joined(labels, ", "));
+                       "; the members are " + Join(labels, ", "));
 }
 
 line::Outcome ResolveMember(Context& context, const std::string& word,

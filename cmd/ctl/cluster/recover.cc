@@ -92,8 +92,8 @@ std::string DescribeMoves(const Survivors& survivors) {
       continue;
     }
     text += survivor.name + " has the peer URL " +
-            JoinCommas(survivor.peer_urls) + ", but the member list says " +
-            JoinCommas(self->peer_urls) + ".\n";
+            Join(survivor.peer_urls, ",") + ", but the member list says " +
+            Join(self->peer_urls, ",") + ".\n";
   }
   return text;
 }
@@ -256,7 +256,7 @@ StatusOr<std::string> ListOfMembers(const Survivors& survivors) {
       }
     }
   }
-  return JoinCommas(pairs);
+  return Join(pairs, ",");
 }
 
 // The chosen member is last: by then the others have left the old cluster.
@@ -274,7 +274,7 @@ Status OrderRecovery(Context& context, const Survivors& survivors,
         survivor.name + " did not confirm the recovery: " + sent.message() +
         (waiting.empty()
              ? ""
-             : ". Restart " + JoinCommas(waiting) +
+             : ". Restart " + Join(waiting, ",") +
                    ", whose data is unchanged, before you try again"));
   };
   for (const Survivor& survivor : survivors) {

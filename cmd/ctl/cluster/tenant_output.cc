@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "base/cli/columns.h"
 #include "base/cli/strings.h"
+#include "base/strings.h"
 #include "cmd/ctl/output/text.h"
 
 namespace strata::ctl {
@@ -23,7 +24,7 @@ std::string JoinLimitParts(const std::vector<LimitPart>& parts,
     if (part.max > 0) words.push_back(part.text);
   }
   if (words.empty()) return "unlimited";
-  return text::Joined(words, ", ") + (report_only ? " (report only)" : "");
+  return Join(words, ", ") + (report_only ? " (report only)" : "");
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/strings.h"
 #include "base/text.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
@@ -80,8 +81,8 @@ class Printer {
                     {"ETCD_WATCH_KEY", Quoted(event.kv().key())},
                     {"ETCD_WATCH_VALUE", Quoted(event.kv().value())}});
       if (outcome.exit_code() == 0) continue;
-      *context_->err << "command " << Quoted(text::Joined(program, " "))
-                     << " error (" << outcome.status().message() << ")\n";
+      *context_->err << "command " << Quoted(Join(program, " ")) << " error ("
+                     << outcome.status().message() << ")\n";
       return line::Outcome::Silently(1);
     }
     return {};

@@ -1,6 +1,7 @@
 #include "cmd/ctl/output/rows.h"
 
 #include "base/bytes.h"
+#include "base/strings.h"
 #include "cmd/ctl/output/text.h"
 
 namespace strata::ctl {
@@ -23,8 +24,8 @@ List MembersList(const etcdserverpb::MemberListResponse& answer) {
   for (const auto& member : answer.members()) {
     list.rows.push_back(
         {HexId(member.id()), member.name().empty() ? "unstarted" : "started",
-         member.name(), text::Joined(member.peerurls(), ","),
-         text::Joined(member.clienturls(), ","), BoolText(member.islearner())});
+         member.name(), Join(member.peerurls(), ","),
+         Join(member.clienturls(), ","), BoolText(member.islearner())});
   }
   return list;
 }
@@ -67,7 +68,7 @@ List StatusList(const std::vector<EndpointStatus>& endpoints, Release release) {
     row.push_back(std::to_string(status.raftterm()));
     row.push_back(std::to_string(status.raftindex()));
     row.push_back(std::to_string(status.raftappliedindex()));
-    row.push_back(text::Joined(status.errors(), ", "));
+    row.push_back(Join(status.errors(), ", "));
     add(&row, {status.downgradeinfo().targetversion(),
                BoolText(status.downgradeinfo().enabled())});
     list.rows.push_back(std::move(row));

@@ -1,4 +1,5 @@
 #include "base/bytes.h"
+#include "base/strings.h"
 #include "base/text.h"
 #include "cmd/ctl/output/formats.h"
 #include "cmd/ctl/output/permissions.h"
@@ -148,7 +149,7 @@ class SimpleOutput : public Output {
   }
 
   Status PrintRows(const List& list) {
-    for (const Row& row : list.rows) Say(text::Joined(row, ", "));
+    for (const Row& row : list.rows) Say(Join(row, ", "));
     return Status::Ok();
   }
 
@@ -229,7 +230,7 @@ Status SimpleOutput::Alarm(const etcdserverpb::AlarmResponse& answer) {
       fields.push_back("alarm:" + etcdserverpb::AlarmType_Name(alarm.alarm()));
     }
     const bool ends = !fields.empty() && !Since(Release::k3_7);
-    Say(text::Joined(fields, " ") + (ends ? " " : ""));
+    Say(Join(fields, " ") + (ends ? " " : ""));
   }
   return Status::Ok();
 }

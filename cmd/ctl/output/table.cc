@@ -5,6 +5,7 @@
 #include <limits>
 #include <string_view>
 
+#include "base/strings.h"
 #include "base/text.h"
 #include "cmd/ctl/output/text.h"
 
@@ -30,16 +31,6 @@ constexpr Strokes kBoxStrokes = {
 
 // A cell, line by line.
 using Cell = std::vector<std::string>;
-
-Cell Split(std::string_view text, char at) {
-  Cell parts;
-  while (true) {
-    const size_t end = text.find(at);
-    parts.emplace_back(text.substr(0, end));
-    if (end == std::string_view::npos) return parts;
-    text.remove_prefix(end + 1);
-  }
-}
 
 size_t Width(const Cell& cell) {
   size_t width = 0;
@@ -76,9 +67,9 @@ Cell Wrap(const std::string& text, size_t width) {
   Cell cell;
   for (size_t at = 0; at < words.size(); at = lines[at].end) {
     cell.push_back(
-        text::Joined(Cell(words.begin() + static_cast<int64_t>(at),
-                          words.begin() + static_cast<int64_t>(lines[at].end)),
-                     " "));
+        Join(Cell(words.begin() + static_cast<int64_t>(at),
+                  words.begin() + static_cast<int64_t>(lines[at].end)),
+             " "));
   }
   return cell;
 }

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/cli/strings.h"
+#include "base/strings.h"
 
 // Formats values as etcdctl, a Go program, does.
 namespace strata::ctl {
@@ -19,7 +20,7 @@ using text::HumanBytes;
 // Formats a range of strings as "[a b]".
 template <typename Strings>
 std::string ListText(const Strings& strings) {
-  return "[" + text::Joined(strings, " ") + "]";
+  return "[" + Join(strings, " ") + "]";
 }
 
 }  // namespace strata::ctl

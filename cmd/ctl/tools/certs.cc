@@ -187,7 +187,7 @@ class Certs {
         hosts.push_back(x509::ListNames({host}));
       }
     }
-    return text::Joined(hosts, ", ");
+    return Join(hosts, ", ");
   }
 
   std::string Cert(const std::string& name) const {

@@ -55,7 +55,7 @@ Status TakeGate(const std::string& name, bool on, StratadOptions* options) {
 }  // namespace
 
 Status TakeFeatureGates(const std::string& gates, StratadOptions* options) {
-  for (const std::string& part : SplitCommas(gates)) {
+  for (const std::string& part : Split(gates, ',')) {
     if (part.empty()) continue;
     const size_t equals = part.find('=');
     const std::string name = Trimmed(part.substr(0, equals));

@@ -43,7 +43,7 @@ std::string TidyInitialCluster(std::string_view text) {
     const auto url = server::ParseUrl(Trimmed(pair.substr(equals + 1)));
     if (url.ok()) pair = Trimmed(pair.substr(0, equals)) + "=" + *url;
   }
-  return JoinCommas(pairs);
+  return Join(pairs, ",");
 }
 
 StatusOr<node::AutoCompaction> ParseCompaction(

@@ -32,7 +32,7 @@ auto OneOf(const std::map<std::string, Value>& choices) {
     words.reserve(choices.size());
     for (const auto& choice : choices) words.push_back(choice.first);
     return InvalidArgumentError("invalid value; expected one of " +
-                                text::Joined(words, ", "));
+                                Join(words, ", "));
   };
 }
 

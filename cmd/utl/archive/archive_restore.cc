@@ -72,7 +72,7 @@ Status CheckRestoreFlags(const line::Flags& flags,
 std::string ClusterOfOne(const node::RestoreOptions& member) {
   std::vector<std::string> pairs = member.initial_advertise_peer_urls;
   for (std::string& url : pairs) url.insert(0, member.name + "=");
-  return JoinCommas(pairs);
+  return Join(pairs, ",");
 }
 
 // The arguments that restore exactly this state, whatever is archived later.

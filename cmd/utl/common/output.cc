@@ -9,6 +9,7 @@
 #include "base/base64.h"
 #include "base/bytes.h"
 #include "base/json/json.h"
+#include "base/strings.h"
 
 namespace strata::utl {
 namespace {
@@ -127,7 +128,7 @@ line::Outcome PrintSummary(const Context& context,
   } else if (context.format == OutputFormat::kTable) {
     *context.out << DrawTable(header, {row}, style);
   } else {
-    *context.out << text::Joined(row, ", ") << "\n";
+    *context.out << Join(row, ", ") << "\n";
   }
   return {};
 }

@@ -8,6 +8,7 @@
 #include <system_error>
 
 #include "base/bytes.h"
+#include "base/format.h"
 
 namespace strata::archive {
 namespace {
@@ -16,11 +17,8 @@ constexpr std::string_view kTimelinePrefix = "timeline-";
 constexpr size_t kIdDigits = 16;
 constexpr size_t kIndexDigits = 20;
 
-std::string Padded(const std::string& digits, size_t width) {
-  return std::string(width - std::min(width, digits.size()), '0') + digits;
-}
-std::string Decimal(uint64_t number, size_t width = 0) {
-  return Padded(std::to_string(number), width);
+std::string Decimal(uint64_t number, size_t digits = 1) {
+  return Format("{:0{}}", number, digits);
 }
 
 // The folders bound the size of a directory, which a listing reads whole.
@@ -34,7 +32,7 @@ std::string BaseStem(const BaseName& base) {
   return Decimal(base.position.index.value(), kIndexDigits) + "-" +
          std::to_string(base.position.revision.value()) + "-" +
          std::to_string(base.position.time) + "-" +
-         Padded(HexId(base.upload), kIdDigits);
+         Format("{:0{}x}", base.upload, kIdDigits);
 }
 
 // The numbers after the character at `offset`, in these bases. Any character
@@ -72,7 +70,7 @@ Position PositionOf(uint64_t index, uint64_t revision, uint64_t time) {
 }  // namespace
 
 std::string TimelineText(TimelineId id) {
-  return Padded(HexId(id.value()), kIdDigits);
+  return Format("{:0{}x}", id.value(), kIdDigits);
 }
 
 std::string TimeText(int64_t time) {
@@ -83,8 +81,7 @@ std::string TimeText(int64_t time) {
   const auto two = [](auto number) {
     return Decimal(static_cast<uint64_t>(number), 2);
   };
-  std::string fraction =
-      "." + Padded(std::to_string(of_day.subseconds().count()), 9);
+  std::string fraction = Format(".{:09}", of_day.subseconds().count());
   fraction.erase(fraction.find_last_not_of(".0") + 1);
   return std::to_string(static_cast<int>(date.year())) + "-" +
          two(static_cast<unsigned>(date.month())) + "-" +
@@ -106,7 +103,7 @@ std::string PositionText(const Position& position) {
 std::string SegmentName::ToString() const {
   return SegmentStem(timeline, last.index) + "-" + Decimal(first.value()) +
          "-" + std::to_string(last.revision.value()) + "-" +
-         std::to_string(last.time) + "-" + Padded(HexId(checksum), 8) + ".seg";
+         std::to_string(last.time) + "-" + Format("{:08x}", checksum) + ".seg";
 }
 
 std::optional<SegmentName> SegmentName::Parse(std::string_view name) {
@@ -183,10 +180,9 @@ std::optional<JumpName> JumpName::Parse(std::string_view name) {
 }
 
 std::string Reservation::ToString() const {
-  return kReservationPrefix +
-         Padded(std::to_string(revision.value()), kIndexDigits) + "-" +
-         Padded(HexId(cluster.value()), kIdDigits) + "-" +
-         Padded(HexId(member.value()), kIdDigits);
+  return kReservationPrefix + Format("{:0{}}", revision, kIndexDigits) + "-" +
+         Format("{:0{}x}", cluster.value(), kIdDigits) + "-" +
+         Format("{:0{}x}", member.value(), kIdDigits);
 }
 
 std::optional<Reservation> Reservation::Parse(std::string_view name) {

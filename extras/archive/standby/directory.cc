@@ -73,7 +73,7 @@ std::string InitialCluster(const node::NodeOptions& member) {
   for (const std::string& url : member.initial_advertise_peer_urls) {
     parts.push_back(member.name + "=" + url);
   }
-  return JoinCommas(parts);
+  return Join(parts, ",");
 }
 
 Status CheckWalDirIsFree(Env* env, const node::NodeOptions& member) {

@@ -168,7 +168,7 @@ PeerReport PeerGate::MakeReport() const {
     if (!record) continue;
     report.unreachable.push_back(
         "member " + NameOfMember(member_->cluster, id) +
-        " works, but cannot be reached at " + JoinCommas(record->peer_urls) +
+        " works, but cannot be reached at " + Join(record->peer_urls, ",") +
         ", so it can receive no snapshot. If it has moved, run `stratactl "
         "member update`");
   }

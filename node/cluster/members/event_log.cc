@@ -53,14 +53,14 @@ void LogMemberChange(const MemberContext& member,
   } else if (change.type == raft::ConfChangeType::kUpdateNode) {
     logger->Info("updated member",
                  {{"updated-remote-peer-id", id},
-                  {"updated-remote-peer-urls", JoinCommas(record->peer_urls)}});
+                  {"updated-remote-peer-urls", Join(record->peer_urls, ",")}});
   } else if (IsPromotion(change)) {
     logger->Info("promote member", {{"promoted-member-id", id}});
   } else {
     logger->Info(
         "added member",
         {{"added-peer-id", id},
-         {"added-peer-peer-urls", JoinCommas(record->peer_urls)},
+         {"added-peer-peer-urls", Join(record->peer_urls, ",")},
          {"added-peer-is-learner", member.cluster.IsLearner(change.node)}});
   }
 }

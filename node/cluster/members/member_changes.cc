@@ -131,7 +131,7 @@ void MemberChanges::LookAtNewVoter(const snapshot::MemberRecord& record,
                          "a new voting member is not responding yet; until it "
                          "does, the cluster tolerates one failure fewer",
                          {{"member-id", HexId(record.id.value())},
-                          {"peer-urls", JoinCommas(record.peer_urls)},
+                          {"peer-urls", Join(record.peer_urls, ",")},
                           {"error", status}});
                    }
                    done();

@@ -77,7 +77,7 @@ void NewVoters::WarnOfSilence(const snapshot::MemberRecord& learner) {
     logger->Warn(
         "a new member is unreachable; it becomes a voter once it has caught up",
         {{"member-id", HexId(learner.id.value())},
-         {"peer-urls", JoinCommas(learner.peer_urls)},
+         {"peer-urls", Join(learner.peer_urls, ",")},
          {"why", status.ok() ? "a different member responds at these URLs"
                              : status.ToString()}});
   });

@@ -22,7 +22,7 @@ constexpr Duration kRefusalLogInterval = std::chrono::seconds(10);
 constexpr int kComparisonAttempts = 3;
 
 uint64_t HashOfUrls(const std::optional<snapshot::MemberRecord>& member) {
-  return member ? crc32c::Value(JoinCommas(member->peer_urls)) : 0;
+  return member ? crc32c::Value(Join(member->peer_urls, ",")) : 0;
 }
 
 void LogComparison(Logger* logger, MemberId peer, Revision revision,

@@ -23,7 +23,7 @@ constexpr int kSilentTimeouts = 60;
 
 std::string Label(const snapshot::MemberRecord& member) {
   return "member " + HexId(member.id.value()) + " (" +
-         (member.name.empty() ? JoinCommas(member.peer_urls) : member.name) +
+         (member.name.empty() ? Join(member.peer_urls, ",") : member.name) +
          ")";
 }
 
@@ -56,7 +56,7 @@ bool RunsAs(const StatusOr<PeerState>& answer, MemberId id) {
 // applicant. A delayed request finds another nonce, or a running member.
 Status CheckApplicant(const Application& application,
                       const StatusOr<PeerState>& answer) {
-  const std::string urls = JoinCommas(application.peer_urls);
+  const std::string urls = Join(application.peer_urls, ",");
   if (!answer.ok()) {
     return UnavailableError("the leader cannot reach the new member at " +
                             urls + ": " + answer.status().message());
@@ -272,7 +272,7 @@ Status Admissions::CheckQuorum(const Case& pending) const {
     return UnavailableError(
         "only " + std::to_string(up) + " of " + std::to_string(voters) +
         " voters would remain, which is no quorum" +
-        (down.empty() ? "" : "; not running: " + JoinCommas(down)));
+        (down.empty() ? "" : "; not running: " + Join(down, ",")));
   }
   // An etcd member would refuse a second learner, and so disagree with others.
   if (has_learner && !all_strata) {

@@ -161,7 +161,7 @@ void Applicant::DismissCallers(const std::vector<Urls>& asked,
       context_->deps.logger->Warn(
           "auto-rejoin: ignoring a caller whose cluster is not the one in "
           "--initial-cluster; if this member belongs to it, correct that flag",
-          {{"caller", JoinCommas(asked[i])}});
+          {{"caller", Join(asked[i], ",")}});
     }
     if (stranger || Is(answer, Condition::kEmpty)) {
       std::erase(callers_, asked[i]);
@@ -232,7 +232,7 @@ void Applicant::TryToFound(const std::vector<Urls>& asked,
       obstacle = "has another --name, --initial-cluster or token";
     }
     missing += "; " + (listed ? listed_[i].name + " at " : "") +
-               JoinCommas(asked[i]) + " " + obstacle;
+               Join(asked[i], ",") + " " + obstacle;
   }
   if (!MayFound()) {
     if (!asked.empty() || record.phase == Record::Phase::kEmpty) {
@@ -349,7 +349,7 @@ void Applicant::ApplyTo(const Leader& leader) {
     if (MayFound() && !HasListed(leader.members) &&
         ShareUrl(member.peer_urls, own_urls_) && !member.name.empty() &&
         member.name != context_->options.name) {
-      return Wait("the cluster at " + JoinCommas(leader.urls) +
+      return Wait("the cluster at " + Join(leader.urls, ",") +
                   " knows this peer URL as member " + Printable(member.name) +
                   "; to take its place, set --initial-cluster-state=existing; "
                   "otherwise remove it from that cluster, or use another URL");

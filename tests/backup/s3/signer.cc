@@ -27,7 +27,7 @@ int main(int argc, char** argv) {
   }
   for (std::string line; std::getline(std::cin, line);) {
     std::vector<std::string> fields;
-    for (const std::string& hex : strata::SplitCommas(line)) {
+    for (const std::string& hex : strata::Split(line, ',')) {
       CHECK(strata::FromHex(hex, &fields.emplace_back()));
     }
     s3::UnsignedRequest request = {.method = fields.at(2),

@@ -34,7 +34,7 @@ Replicas* Replicas::Get() {
 
 Replicas::Replicas() {
   if (TestedKind() == DbKind::kMember) {
-    peer_urls_ = SplitCommas(std::getenv("STRATA_PEER_URLS"));
+    peer_urls_ = Split(std::getenv("STRATA_PEER_URLS"), ',');
   }
   dbs_.resize(peer_urls_.empty() ? 2 : peer_urls_.size());
 }

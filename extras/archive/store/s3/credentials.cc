@@ -130,7 +130,7 @@ StatusOr<Credentials> ParseCredentials(std::string_view text,
       std::ranges::count(profiles, profile) == 0) {
     return InvalidArgumentError("it has no profile " + Quoted(profile) +
                                 "; set AWS_PROFILE to one of " +
-                                QuotedShort(JoinCommas(profiles), 200));
+                                QuotedShort(Join(profiles, ","), 200));
   }
   RETURN_IF_ERROR(CheckCredentials(credentials, Lower)
                       .WithContext("profile " + Quoted(profile)));
