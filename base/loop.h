@@ -21,7 +21,8 @@ using Time = std::chrono::nanoseconds;
 // in one thread on a clock that moves only when there is nothing left to do.
 class Loop {
  public:
-  using Function = std::function<void()>;
+  // Captures of up to three pointers are stored without an allocation.
+  using Function = std::move_only_function<void()>;
   using TimerId = uint64_t;
 
   virtual ~Loop() = default;

@@ -58,7 +58,7 @@ Loop::TimerId CombiningLoop::After(Duration delay, Function function) {
   const TimerId timer = ++last_timer_;
   timers_[timer] = helper_->After(
       delay, [this, timer, function = std::move(function)]() mutable {
-        Post([this, timer, function = std::move(function)] {
+        Post([this, timer, function = std::move(function)]() mutable {
           if (TakeTimer(timer).has_value()) function();
         });
       });

@@ -38,7 +38,7 @@ class Tasks {
   };
 
   Loop::Function Guarded(Loop::Function function) const {
-    return [state = state_, function = std::move(function)] {
+    return [state = state_, function = std::move(function)]() mutable {
       const MutexLock lock(&state->running);
       if (!state->stopped) function();
     };

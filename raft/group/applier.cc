@@ -16,12 +16,11 @@ void Applier::Apply(Batch batch) {
   for (const Committed& entry : batch)
     bytes += sizeof entry + entry.payload.size();
   queued_ += bytes;
-  loop_->Post(
-      [this, bytes, shared = std::make_shared<Batch>(std::move(batch))] {
-        for (const Committed& entry : *shared) Run(entry);
-        if (queued_.fetch_sub(bytes) >= kMaxQueuedBytes && HasRoom())
-          events_.has_room();
-      });
+  loop_->Post([this, bytes, batch = std::move(batch)] {
+    for (const Committed& entry : batch) Run(entry);
+    if (queued_.fetch_sub(bytes) >= kMaxQueuedBytes && HasRoom())
+      events_.has_room();
+  });
 }
 
 void Applier::Run(const Committed& entry) {

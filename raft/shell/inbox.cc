@@ -36,7 +36,7 @@ bool QueueMessage(Message message, std::vector<Message>* queue,
 
 void Inbox::Wake() {
   if (std::exchange(woken_, true)) return;
-  loop_->Post(wake_);
+  post_wake_();
 }
 
 Status Inbox::Admit(const Proposal& proposal) const {

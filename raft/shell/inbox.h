@@ -65,8 +65,9 @@ class Inbox {
   // The inbox posts `wake` to `loop` when work arrives. `wake` must call Take
   // until that returns false, or post itself again. `loop` and `counters`
   // outlive the inbox.
-  Inbox(Loop* loop, ShellCounters* counters, Task wake)
-      : loop_(loop), counters_(counters), wake_(std::move(wake)) {}
+  template <typename Function>
+  Inbox(Loop* loop, ShellCounters* counters, Function wake)
+      : counters_(counters), post_wake_([loop, wake] { loop->Post(wake); }) {}
 
   // --- Any thread ---
 
@@ -107,9 +108,9 @@ class Inbox {
   bool ForwardedFillBatch() const REQUIRES(mutex_);
   void Wake() REQUIRES(mutex_);
 
-  Loop* const loop_;
   ShellCounters* const counters_;
-  const Task wake_;
+  // Posts `wake` in its own type, because posting a Task would allocate.
+  const Task post_wake_;
   std::atomic<uint64_t> in_flight_{0};
 
   mutable Mutex mutex_;
@@ -118,7 +119,7 @@ class Inbox {
   uint64_t own_bytes_ GUARDED_BY(mutex_) = 0;
   uint64_t forwarded_bytes_ GUARDED_BY(mutex_) = 0;
   Turn turn_ GUARDED_BY(mutex_);  // as last passed in by the loop
-  // wake_ is posted or running.
+  // `wake` is posted or running.
   bool woken_ GUARDED_BY(mutex_) = false;
   bool stopped_ GUARDED_BY(mutex_) = false;
 };

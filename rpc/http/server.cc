@@ -24,10 +24,9 @@ class HttpWorker {
 
   // Any thread.
   void Adopt(std::unique_ptr<Socket> socket, ConnectionInfo info) {
-    // Shared because a posted function must be copyable.
-    thread()->Post(
-        [this, socket = std::shared_ptr<Socket>(std::move(socket)),
-         info = std::move(info)] { Serve(socket->Release(), info); });
+    thread()->Post([this, socket = std::move(socket), info = std::move(info)] {
+      Serve(socket->Release(), info);
+    });
   }
 
   // Neither of these two may be called on the thread.

@@ -56,7 +56,7 @@ class IoLoop : public Loop {
 
   void RunDue() {
     const Time now = Now();
-    while (const Function function = PopDue(now)) function();
+    while (Function function = PopDue(now)) function();
     {
       const MutexLock lock(&mutex_);
       wakes_at_ = timers_.NextDue().value_or(Time::max());

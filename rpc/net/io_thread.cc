@@ -49,7 +49,7 @@ IoThread::IoThread(const std::string& name, ThreadPriority priority)
 
 IoThread::~IoThread() { impl_->work.reset(); }
 
-void IoThread::Post(std::function<void()> function) {
+void IoThread::Post(Loop::Function function) {
   asio::post(impl_->context, std::move(function));
 }
 

@@ -25,7 +25,7 @@ class IoThread {
 
   // Runs `function` on the thread, after the functions posted before. Any
   // thread.
-  void Post(std::function<void()> function);
+  void Post(Loop::Function function);
   // Runs `function` on the thread and waits for its end. Not on the thread.
   void Run(const std::function<void()>& function);
   bool InThread() const;

@@ -51,7 +51,7 @@ class Strand {
 
   static void Schedule(const std::shared_ptr<State>& state, Duration delay,
                        Loop::Function function) {
-    Loop::Function guarded = [state, function = std::move(function)] {
+    Loop::Function guarded = [state, function = std::move(function)]() mutable {
       if (state->IsOpen()) function();
     };
     const MutexLock lock(&state->mutex);

@@ -21,7 +21,7 @@ void Appender::Add(const Envelope& header, std::unique_ptr<Proposal> proposal) {
   const uint64_t count = ++pending_;
   const uint64_t bytes = pending_bytes_ += PendingBytes(*proposal);
   const bool fits = FitsQueue(*proposal, count, bytes);
-  // Shared only because a std::function must be copyable.
+  // Shared, because a write that Submit refuses is answered here.
   const auto write = std::make_shared<Write>(
       Write{.header = header, .proposal = std::move(proposal)});
   if (fits && context_->Submit([this, write] {

@@ -199,14 +199,14 @@ class CallThread {
     if (context_->stopped) return;
     busy_ = true;
     thread_->Post([this, work = std::move(work), done = std::move(done)] {
-      // Shared only because a std::function must be copyable.
-      const auto result = std::make_shared<decltype(work())>(work());
+      auto result = work();
       // Running the loop here saves a thread switch.
       RunAfter(context_->loop, [&] {
-        context_->loop->Post([this, done, result] {
-          busy_ = false;
-          if (!context_->stopped) done(std::move(*result));
-        });
+        context_->loop->Post(
+            [this, done, result = std::move(result)]() mutable {
+              busy_ = false;
+              if (!context_->stopped) done(std::move(result));
+            });
       });
     });
   }

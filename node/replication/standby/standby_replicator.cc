@@ -48,8 +48,7 @@ void StandbyReplicator::Propose(std::unique_ptr<Proposal> proposal) {
     return proposal->reply(std::move(refusal));
   }
   ++queries_;
-  // Shared only because a std::function must be copyable.
-  loop_->Post([this, query = std::shared_ptr<Proposal>(std::move(proposal))] {
+  loop_->Post([this, query = std::move(proposal)] {
     --queries_;
     query->reply(deps_.query(*query->request));
   });
@@ -71,12 +70,11 @@ void StandbyReplicator::Schedule(Step step, Duration delay) {
 
 template <typename Work, typename Done>
 void StandbyReplicator::CallSource(Work work, Done done) {
-  deps_.world->log->Post([this, work = std::move(work),
-                          done = std::move(done)] {
-    // Shared only because a std::function must be copyable.
-    const auto result = std::make_shared<decltype(work())>(work());
-    loop_->Post(lifetime_.Guard([done, result] { done(std::move(*result)); }));
-  });
+  deps_.world->log->Post(
+      [this, work = std::move(work), done = std::move(done)] {
+        loop_->Post(lifetime_.Guard(
+            [done, result = work()]() mutable { done(std::move(result)); }));
+      });
 }
 
 void StandbyReplicator::Read() {

@@ -153,14 +153,14 @@ ProcessSite::Fault ProcessSite::DrawRestart(Stratad* server, ServerFlags flags,
 
 void ProcessSite::Inject(Fault fault, Outage outage) {
   const Duration delay = run_.Between({}, milliseconds(run_.AnyOf({2, 30})));
-  // Shared only because a std::function must be copyable.
-  const auto end = std::make_shared<std::promise<FaultEnd>>();
-  fault_ = end->get_future();
+  std::promise<FaultEnd> end;
+  fault_ = end.get_future();
   outage_ = outage;
-  fault_thread_->Post([delay, end, fault = std::move(fault)] {
-    SleepFor(delay);
-    end->set_value({.status = fault(), .time = MonotonicNow()});
-  });
+  fault_thread_->Post(
+      [delay, end = std::move(end), fault = std::move(fault)]() mutable {
+        SleepFor(delay);
+        end.set_value({.status = fault(), .time = MonotonicNow()});
+      });
 }
 
 void ProcessSite::AwaitFault() {
