@@ -56,12 +56,7 @@ void WatchHubImpl::Published() {
 
 void WatchHubImpl::Post() {
   if (posted_.exchange(true)) return;
-  feeder_->Post([anchor = anchor_] { RunPosted(anchor); });
-}
-
-void WatchHubImpl::RunPosted(const std::shared_ptr<Anchor>& anchor) {
-  const MutexLock lock(&anchor->mutex);
-  if (anchor->hub != nullptr) anchor->hub->Run();
+  tasks_.Post([this] { Run(); });
 }
 
 void WatchHubImpl::Run() {
@@ -78,10 +73,7 @@ void WatchHubImpl::Run() {
 // (Run), but must not be made to read past changes.
 void WatchHubImpl::PostBehind() {
   if (posted_behind_.exchange(true)) return;
-  feeder_->Post([anchor = anchor_] {
-    const MutexLock lock(&anchor->mutex);
-    if (anchor->hub != nullptr) anchor->hub->RunBehind();
-  });
+  tasks_.Post([this] { RunBehind(); });
 }
 
 void WatchHubImpl::RunBehind() {

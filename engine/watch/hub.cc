@@ -158,19 +158,14 @@ WatchHubImpl::WatchHubImpl(Store* store, Loop* feeder,
       max_watchers_(max_watchers),
       burst_events_(burst_events),
       logger_(logger),
-      anchor_(std::make_shared<Anchor>()),
+      tasks_(feeder),
       large_events_{.max_bytes = max_large_bytes},
       random_(options.random_seed),
       interests_(random_.Next()),
-      window_(limits::kWatchWindowEvents, limits::kWatchWindowBytes) {
-  anchor_->hub = this;
-}
+      window_(limits::kWatchWindowEvents, limits::kWatchWindowBytes) {}
 
 WatchHubImpl::~WatchHubImpl() {
-  {
-    const MutexLock lock(&anchor_->mutex);
-    anchor_->hub = nullptr;
-  }
+  tasks_.Stop();
   const MutexLock lock(&mutex_);
   CHECK(streams_.empty()) << "a stream is left";
 }
@@ -326,16 +321,13 @@ std::vector<WatchId> WatchHubImpl::CancelFor(
 }
 
 void WatchHubImpl::CallAll() {
-  feeder_->Post([anchor = anchor_] {
-    const MutexLock lock(&anchor->mutex);
-    if (anchor->hub == nullptr) return;
-    WatchHubImpl* const hub = anchor->hub;
+  tasks_.Post([this] {
     Fed fed;
     {
-      const MutexLock hub_lock(&hub->mutex_);
-      for (const auto& stream : hub->streams_) hub->Touch(stream.get(), &fed);
+      const MutexLock lock(&mutex_);
+      for (const auto& stream : streams_) Touch(stream.get(), &fed);
     }
-    hub->Finish(&fed);
+    Finish(&fed);
   });
 }
 
@@ -346,10 +338,7 @@ void WatchHubImpl::QueueStep(std::function<void()> step, uint64_t client) {
 }
 
 void WatchHubImpl::PostStep() {
-  feeder_->Post([anchor = anchor_] {
-    const MutexLock lock(&anchor->mutex);
-    if (anchor->hub != nullptr) anchor->hub->RunStep();
-  });
+  tasks_.Post([this] { RunStep(); });
 }
 
 void WatchHubImpl::RunStep() {

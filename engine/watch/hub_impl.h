@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "base/loop/tasks.h"
 #include "base/mutex.h"
 #include "base/random.h"
 #include "engine/store/change_reader.h"
@@ -59,11 +60,6 @@ class WatchHubImpl final : public WatchHub {
  private:
   class Handle;
 
-  // Posted tasks reach the hub through this; `hub` is null once it is gone.
-  struct Anchor {
-    Mutex mutex;
-    WatchHubImpl* hub GUARDED_BY(mutex);
-  };
   // The result of feeding a chunk: streams to notify, events that need prev_kv.
   struct Fed {
     std::vector<std::weak_ptr<Stream>> ready;
@@ -111,7 +107,6 @@ class WatchHubImpl final : public WatchHub {
 
   // --- feeding.cc ---
   void Post();  // any thread
-  static void RunPosted(const std::shared_ptr<Anchor>& anchor);
   void Run();
   bool FeedNew();
   bool FeedBehind();
@@ -166,9 +161,6 @@ class WatchHubImpl final : public WatchHub {
   void TouchProgress(Fed* fed) REQUIRES(mutex_);
 
   // --- progress.cc ---
-  // Runs `task` on the feeder after `delay`, unless the hub is gone by then.
-  Loop::TimerId RunLater(Duration delay,
-                         std::function<void(WatchHubImpl*)> task);
   void SetProgressTimer(Stream* stream) REQUIRES(mutex_);
   void NotifyQuietWatchers(Stream* stream);
   void NoticeCompaction(Revision compacted) REQUIRES(mutex_);
@@ -186,7 +178,7 @@ class WatchHubImpl final : public WatchHub {
   const uint64_t max_watchers_;
   const uint64_t burst_events_;
   Logger* const logger_;
-  const std::shared_ptr<Anchor> anchor_;
+  Tasks tasks_;  // on feeder_
 
   std::atomic<bool> awake_{false};   // there are watchers
   std::atomic<bool> posted_{false};  // Run is posted

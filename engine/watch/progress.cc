@@ -19,26 +19,18 @@ constexpr Duration kCompactionReportPause = std::chrono::seconds(1);
 
 }  // namespace
 
-Loop::TimerId WatchHubImpl::RunLater(Duration delay,
-                                     std::function<void(WatchHubImpl*)> task) {
-  return feeder_->After(delay, [anchor = anchor_, task = std::move(task)] {
-    const MutexLock lock(&anchor->mutex);
-    if (anchor->hub != nullptr) task(anchor->hub);
-  });
-}
-
 void WatchHubImpl::SetProgressTimer(Stream* stream) {
   const auto tenth =
       static_cast<uint64_t>(options_.progress_interval.count()) / 10;
   const Duration jitter(
       tenth == 0 ? 0 : static_cast<int64_t>(random_.Below(tenth)));
   stream->progress_timer =
-      RunLater(options_.progress_interval + jitter,
-               [weak = stream->weak_from_this()](WatchHubImpl* hub) {
-                 if (const auto due = weak.lock()) {
-                   hub->NotifyQuietWatchers(due.get());
-                 }
-               });
+      tasks_.After(options_.progress_interval + jitter,
+                   [this, weak = stream->weak_from_this()] {
+                     if (const auto due = weak.lock()) {
+                       NotifyQuietWatchers(due.get());
+                     }
+                   });
 }
 
 // Runs at each tick of the stream's progress timer. A watcher that got events
@@ -66,29 +58,28 @@ void WatchHubImpl::NoticeCompaction(Revision compacted) {
   if (std::exchange(compaction_due_, true)) return;
   const Duration delay =
       std::max(next_compaction_report_ - feeder_->Now(), Duration::zero());
-  RunLater(delay, [](WatchHubImpl* hub) {
+  tasks_.After(delay, [this] {
     Fed fed;
     {
-      const MutexLock lock(&hub->mutex_);
-      hub->compaction_due_ = false;
-      hub->next_compaction_report_ =
-          hub->feeder_->Now() + kCompactionReportPause;
-      hub->NotifyWatchersBefore(hub->compacted_, &fed);
+      const MutexLock lock(&mutex_);
+      compaction_due_ = false;
+      next_compaction_report_ = feeder_->Now() + kCompactionReportPause;
+      NotifyWatchersBefore(compacted_, &fed);
     }
-    hub->Finish(&fed);
+    Finish(&fed);
   });
 }
 
 void WatchHubImpl::ReportProgress(const std::function<void()>& done) {
-  RunLater(Duration::zero(), [done](WatchHubImpl* hub) {
+  tasks_.After(Duration::zero(), [this, done] {
     Fed fed;
     {
-      const MutexLock lock(&hub->mutex_);
-      hub->progress_taken_ = done;
-      hub->NotifyWatchersBefore(hub->fed_, &fed);
-      hub->FinishReportIfTaken();
+      const MutexLock lock(&mutex_);
+      progress_taken_ = done;
+      NotifyWatchersBefore(fed_, &fed);
+      FinishReportIfTaken();
     }
-    hub->Finish(&fed);
+    Finish(&fed);
   });
 }
 

@@ -8,8 +8,8 @@
 
 #include "base/long_step.h"
 #include "base/loop.h"
+#include "base/loop/tasks.h"
 #include "node/cluster/rejoin/progress.h"
-#include "node/common/tasks.h"
 #include "node/node.h"
 #include "node/stats/archive_stats.h"
 #include "rpc/http/handler.h"
@@ -83,7 +83,7 @@ class Recorder {
   uint64_t ticks_ = 0;
   node::rejoin::Progress::Event last_step_;  // that the timeline has seen
 
-  node::Tasks tasks_;
+  Tasks tasks_;
 };
 
 }  // namespace strata::console

@@ -21,14 +21,7 @@ AutoCompactor::AutoCompactor(const AutoCompaction& keep, Loop* loop,
       loop_(loop),
       store_(std::move(store)),
       logger_(logger),
-      anchor_(std::make_shared<Anchor>()) {
-  anchor_->compactor = this;
-}
-
-AutoCompactor::~AutoCompactor() {
-  const MutexLock anchored(&anchor_->mutex);
-  anchor_->compactor = nullptr;
-}
+      tasks_(loop) {}
 
 void AutoCompactor::Start() {
   if (!keep_.enabled()) return;
@@ -43,10 +36,7 @@ Duration AutoCompactor::Step() const {
 }
 
 void AutoCompactor::Schedule() {
-  loop_->After(Step(), [anchor = anchor_] {
-    const MutexLock anchored(&anchor->mutex);
-    if (anchor->compactor != nullptr) anchor->compactor->Look();
-  });
+  tasks_.After(Step(), [this] { Look(); });
 }
 
 void AutoCompactor::Look() {

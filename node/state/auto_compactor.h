@@ -3,11 +3,10 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <memory>
 
 #include "base/logger.h"
 #include "base/loop.h"
-#include "base/mutex.h"
+#include "base/loop/tasks.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "node/common/options.h"
@@ -38,19 +37,12 @@ class AutoCompactor {
 
   AutoCompactor(const AutoCompaction& keep, Loop* loop, Store store,
                 Logger* logger);
-  ~AutoCompactor();
   AutoCompactor(const AutoCompactor&) = delete;
   AutoCompactor& operator=(const AutoCompactor&) = delete;
 
   void Start();
 
  private:
-  // Lets a timer reach the compactor, or see that it has been destroyed.
-  struct Anchor {
-    Mutex mutex;
-    AutoCompactor* compactor GUARDED_BY(mutex);
-  };
-
   // The interval between samples of the revision, and checks for compaction.
   Duration Step() const;
   void Schedule();
@@ -62,13 +54,14 @@ class AutoCompactor {
   Loop* const loop_;
   const Store store_;
   Logger* const logger_;
-  const std::shared_ptr<Anchor> anchor_;
 
   // Bound to loop_, from Start on.
   std::deque<Revision> notes_;  // one period's revisions, oldest first
   Time started_{};
   Time next_compaction_{};  // in periodic mode
   Revision last_;
+
+  Tasks tasks_;
 };
 
 }  // namespace strata::node

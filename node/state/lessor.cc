@@ -40,17 +40,12 @@ Lessor::Lessor(Loop* loop, Revoke revoke, Checkpoint checkpoint,
       revoke_(std::move(revoke)),
       checkpoint_(std::move(checkpoint)),
       least_seconds_(least_seconds),
-      anchor_(std::make_shared<Anchor>()),
-      wheel_(loop->Now()) {
-  anchor_->lessor = this;
-}
+      tasks_(loop),
+      wheel_(loop->Now()) {}
 
 Lessor::~Lessor() { Stop(); }
 
-void Lessor::Stop() {
-  const MutexLock anchored(&anchor_->mutex);
-  anchor_->lessor = nullptr;
-}
+void Lessor::Stop() { tasks_.Stop(); }
 
 Time Lessor::ClockAt(Time real) const {
   Time time = real - paused_;
@@ -251,10 +246,7 @@ void Lessor::ScheduleWork() {
   if (work_at_.has_value() && *work_at_ <= now + delay) return;
   if (work_at_.has_value()) loop_->Cancel(work_timer_);
   work_at_ = now + delay;
-  work_timer_ = loop_->After(delay, [anchor = anchor_] {
-    const MutexLock anchored(&anchor->mutex);
-    if (anchor->lessor != nullptr) anchor->lessor->Work();
-  });
+  work_timer_ = tasks_.After(delay, [this] { Work(); });
 }
 
 void Lessor::Work() {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/loop.h"
+#include "base/loop/tasks.h"
 #include "base/loop/timing_wheel.h"
 #include "base/mutex.h"
 #include "base/status.h"
@@ -122,11 +123,6 @@ class Lessor {
     Time checkpoint_at{};        // key in checkpoints_; zero: not scheduled
     std::vector<std::function<void(StatusOr<int64_t>)>> waiting;
   };
-  // Lets a timer reach the lessor, or see that it has stopped.
-  struct Anchor {
-    Mutex mutex;
-    Lessor* lessor GUARDED_BY(mutex);
-  };
 
   // Converts the loop's time `real` to the lessor's clock, which stops during
   // stalls (see above). All times in this class are on that clock.
@@ -159,7 +155,7 @@ class Lessor {
   const Revoke revoke_;
   const Checkpoint checkpoint_;
   const int64_t least_seconds_;
-  const std::shared_ptr<Anchor> anchor_;
+  Tasks tasks_;
   bool starting_ = false;  // bound to loop_: in StartRevokes
 
   mutable Mutex mutex_;

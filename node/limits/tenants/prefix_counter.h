@@ -9,9 +9,9 @@
 
 #include "base/logger.h"
 #include "base/loop.h"
+#include "base/loop/tasks.h"
 #include "base/mutex.h"
 #include "engine/store/store.h"
-#include "node/common/tasks.h"
 #include "node/limits/tenants/prefix_ledger.h"
 
 namespace strata::node {

@@ -5,10 +5,10 @@
 #include <vector>
 
 #include "base/loop.h"
+#include "base/loop/tasks.h"
 #include "base/mutex.h"
 #include "base/status.h"
 #include "engine/store/store.h"
-#include "node/common/tasks.h"
 #include "node/limits/tenants/history_sample.h"
 #include "node/limits/tenants/kept_sample.h"
 #include "node/limits/tenants/prefix_scan.h"

@@ -7,7 +7,7 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 
-namespace strata::node {
+namespace strata {
 
 // Runs an object's functions on a loop that outlives the object. Declare it as
 // the last member, so that it stops first. Thread-safe.
@@ -15,15 +15,21 @@ class Tasks {
  public:
   explicit Tasks(Loop* loop) : loop_(loop) {}
   ~Tasks() { Stop(); }
+  Tasks(const Tasks&) = delete;
+  Tasks& operator=(const Tasks&) = delete;
 
   // False if stopped.
-  bool Post(Loop::Function function) {
+  template <typename Function>
+  bool Post(Function function) {
     if (state_->stopped) return false;
     loop_->Post(Guarded(std::move(function)));
     return true;
   }
-  void After(Duration delay, Loop::Function function) {
-    if (!state_->stopped) loop_->After(delay, Guarded(std::move(function)));
+  // Returns the id for Loop::Cancel, which is 0 if stopped.
+  template <typename Function>
+  Loop::TimerId After(Duration delay, Function function) {
+    if (state_->stopped) return 0;
+    return loop_->After(delay, Guarded(std::move(function)));
   }
   // No function runs after this returns. Must not be called by one of them.
   void Stop() {
@@ -37,7 +43,9 @@ class Tasks {
     std::atomic<bool> stopped = false;
   };
 
-  Loop::Function Guarded(Loop::Function function) const {
+  // A template, so that a function that captures one pointer does not allocate.
+  template <typename Function>
+  Loop::Function Guarded(Function function) const {
     return [state = state_, function = std::move(function)]() mutable {
       const MutexLock lock(&state->running);
       if (!state->stopped) function();
@@ -49,4 +57,4 @@ class Tasks {
   const std::shared_ptr<State> state_ = std::make_shared<State>();
 };
 
-}  // namespace strata::node
+}  // namespace strata
