@@ -10,7 +10,9 @@
 #include <system_error>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
+#include "bench/commands/scratch_directory.h"
 #include "bench/measure/child_process.h"
 #include "bench/measure/memory_limit.h"
 #include "bench/measure/process_stat.h"
@@ -85,6 +87,20 @@ std::string CurrentDate() {
 }
 
 }  // namespace
+
+Trial ToTrial(const ScratchTrial& trial) {
+  const auto run = [trial](int round) -> StatusOr<std::vector<Measurement>> {
+    ASSIGN_OR_RETURN(const auto scratch, ScratchDirectory::Create(
+                                             trial.parent, trial.needed_bytes));
+    ASSIGN_OR_RETURN(Measurement result, trial.run(scratch->path(), round));
+    result.target = trial.target;
+    result.workload = trial.workload;
+    return std::vector{std::move(result)};
+  };
+  return {.name = Format("{} on {}", trial.workload, trial.target),
+          .run = run,
+          .in_child = trial.in_child};
+}
 
 StatusOr<std::vector<Measurement>> RunLimitedTrial(const Trial& trial,
                                                    int round,

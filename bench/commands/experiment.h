@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
@@ -21,6 +22,19 @@ struct Trial {
   // CPU time and writes. REQUIRES: this process has no other thread
   bool in_child = false;
 };
+
+// A trial whose every round works in a new ScratchDirectory.
+struct ScratchTrial {
+  std::string workload = {};
+  std::string target = {};
+  std::string parent = {};  // of the directory
+  uint64_t needed_bytes = 0;
+  bool in_child = false;
+  // The result need not name its workload and target.
+  std::function<StatusOr<Measurement>(const std::string& directory, int round)>
+      run = {};
+};
+Trial ToTrial(const ScratchTrial& trial);
 
 // Runs one round in a process with a memory limit; see RunWithMemoryLimit.
 StatusOr<std::vector<Measurement>> RunLimitedTrial(const Trial& trial,

@@ -21,7 +21,7 @@
 #include "bench/measure/format.h"
 #include "bench/measure/memory_limit.h"
 #include "bench/measure/process_stat.h"
-#include "bench/measure/statistics.h"
+#include "bench/measure/row_runner.h"
 
 namespace strata::bench {
 namespace {
@@ -59,7 +59,8 @@ class EmbeddedSuite {
         seed_(seed),
         monitor_(monitor),
         options_(std::move(options)),
-        rows_(suite.rows) {}
+        rows_(suite.rows),
+        runner_(monitor) {}
 
   StatusOr<Measurement> Run() {
     // First, because it forks, and an engine's threads can outlive its store.
@@ -78,7 +79,7 @@ class EmbeddedSuite {
     RETURN_IF_ERROR(MeasureQueue());
     Measurement result{.target = engine_,
                        .workload = spec_.name,
-                       .metrics = rows_.Metrics(),
+                       .metrics = rows_.Metrics(runner_),
                        .notes = notes_};
     if (!written_by_device_) LeaveWritesUnjudged(&result);
     return result;
@@ -125,37 +126,32 @@ class EmbeddedSuite {
     });
   }
 
-  void SetCost(const std::string& row, const MeanCost& cost) {
-    rows_.Set(row, cost.seconds);
-    rows_.Set(row + "-cpu", cost.cpu_seconds);
+  // Or glibc merges the freed blocks during the next open.
+  static Status TrimHeap() {
+    malloc_trim(0);
+    return Status::Ok();
+  }
+
+  Status RunIfWanted(const TimedRow& row) {
+    return rows_.Wants(row.name) ? runner_.Run(row) : Status::Ok();
   }
 
   Status Time(const std::string& row, uint64_t operations, const Work& work) {
-    monitor_->Show(row);
-    malloc_trim(0);  // or glibc merges the freed blocks during the next open
-    const CostMeter meter;
-    RETURN_IF_ERROR(work());
-    SetCost(row, meter.Per(operations));
-    return Status::Ok();
+    return runner_.Run(
+        {.name = row, .prepare = TrimHeap, .pass = Timed(operations, work)});
   }
 
   // The median of five runs, for work that takes milliseconds.
   Status TimeMedian(const std::string& row, const Work& prepare,
                     const Work& work) {
-    if (!rows_.Wants(row)) return Status::Ok();
-    monitor_->Show(row);
-    std::vector<double> wall, cpu;
-    while (wall.size() < 5) {
+    const Work prepare_and_trim = [&] {
       if (prepare != nullptr) RETURN_IF_ERROR(prepare());
-      malloc_trim(0);
-      const CostMeter meter;
-      RETURN_IF_ERROR(work());
-      const MeanCost cost = meter.Per(1);
-      wall.push_back(cost.seconds);
-      cpu.push_back(cost.cpu_seconds);
-    }
-    SetCost(row, {Median(wall), Median(cpu)});
-    return Status::Ok();
+      return TrimHeap();
+    };
+    return RunIfWanted({.name = row,
+                        .passes = 5,
+                        .prepare = prepare_and_trim,
+                        .pass = Timed(1, work)});
   }
 
   // Times `work` with Open and Close, and counts the bytes that they write.
@@ -168,7 +164,7 @@ class EmbeddedSuite {
     RETURN_IF_ERROR(Time(row, puts, [&] { return WithStore(work); }));
     const uint64_t written = CountWrittenBytes(parent).bytes - before.bytes;
     if (written > 0) {
-      rows_.Set(written_row, static_cast<double>(written) / puts);
+      runner_.Set(written_row, static_cast<double>(written) / puts);
     } else if (rows_.Wants(written_row)) {
       notes_.push_back(written_row +
                        " was skipped: Linux counts no writes in --dir.");
@@ -237,30 +233,25 @@ class EmbeddedSuite {
     RETURN_IF_ERROR(StartOver(shape));
     RETURN_IF_ERROR(Time(row, shape.keys, [&] { return Load(spec_.batch); }));
     RETURN_IF_ERROR(Settle());
-    rows_.Set(disk_row, DiskBytes() / shape.keys);
+    runner_.Set(disk_row, DiskBytes() / shape.keys);
     return Status::Ok();
   }
 
   Status TimeLookups(const std::string& row, const SuiteReads& reads,
                      LookupOptions options, StoreReader* second = nullptr) {
-    if (!rows_.Wants(row)) return Status::Ok();
-    monitor_->Show(row);
     // Other keys for each row, which an earlier row has not left in the CPU's
     // cache.
     options.seed = seed_ + std::hash<std::string>()(row);
-    ASSIGN_OR_RETURN(const MeanCost cost,
-                     reads.Lookups(options, reader_.get(), second));
-    SetCost(row, cost);
-    return Status::Ok();
+    const TimedPass pass = [&] {
+      return reads.Lookups(options, reader_.get(), second);
+    };
+    return RunIfWanted({.name = row, .pass = pass});
   }
 
   Status TimeScan(const std::string& row, const SuiteReads& reads,
                   bool reverse) {
-    if (!rows_.Wants(row)) return Status::Ok();
-    monitor_->Show(row);
-    ASSIGN_OR_RETURN(const MeanCost cost, reads.Scan(reader_.get(), reverse));
-    SetCost(row, cost);
-    return Status::Ok();
+    const TimedPass pass = [&] { return reads.Scan(reader_.get(), reverse); };
+    return RunIfWanted({.name = row, .pass = pass});
   }
 
   uint64_t Gets(const std::string& suffix) const {
@@ -273,7 +264,7 @@ class EmbeddedSuite {
     malloc_trim(0);  // free memory that the scan reuses would hide its growth
     ASSIGN_OR_RETURN(const uint64_t grown,
                      reads.Verify(reader_.get(), 0, data_->keys()));
-    if (suffix.empty()) rows_.Set("scan-memory", static_cast<double>(grown));
+    if (suffix.empty()) runner_.Set("scan-memory", static_cast<double>(grown));
     return reads
         .Lookups({.calls = Gets(suffix), .seed = seed_ + 1}, reader_.get())
         .status();
@@ -420,7 +411,7 @@ class EmbeddedSuite {
     RETURN_IF_ERROR(
         TimeWrites("put-steady", "written-steady", 2 * spec_.keys, overwrite));
     RETURN_IF_ERROR(Settle());
-    rows_.Set("disk-steady", DiskBytes() / spec_.keys);
+    runner_.Set("disk-steady", DiskBytes() / spec_.keys);
     return MeasureReads("-steady", Reads(kSteadyVersion));
   }
 
@@ -480,7 +471,7 @@ class EmbeddedSuite {
     for (const std::string when : {"early", "second", "third", "late"}) {
       RETURN_IF_ERROR(Time("queue-" + when, kSteps * depth,
                            [&] { return WithReader(quarter); }));
-      rows_.Set("queue-disk-" + when, DiskBytes());
+      runner_.Set("queue-disk-" + when, DiskBytes());
     }
     const Work peek = [&] { return ReadQueueHead(head, 1); };
     return WithReader([&] { return TimeMedian("queue-head", nullptr, peek); });
@@ -545,8 +536,8 @@ class EmbeddedSuite {
     if (!nanoseconds.ok()) {
       return SkipLowMemory(engine_ + ": " + nanoseconds.status().message());
     }
-    rows_.Set("scan-low-memory", std::stod(*nanoseconds) / 1e9);
-    rows_.Set("memory-limit", static_cast<double>(limit));
+    runner_.Set("scan-low-memory", std::stod(*nanoseconds) / 1e9);
+    runner_.Set("memory-limit", static_cast<double>(limit));
     return Status::Ok();
   }
 
@@ -558,7 +549,8 @@ class EmbeddedSuite {
   Monitor* const monitor_;
 
   StoreOptions options_;
-  SuiteRows rows_;
+  const SuiteRows rows_;
+  RowRunner runner_;
   std::vector<std::string> notes_;
   bool written_by_device_ = true;
   std::unique_ptr<SuiteData> data_;

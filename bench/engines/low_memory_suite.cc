@@ -12,13 +12,14 @@
 #include "bench/measure/format.h"
 #include "bench/measure/memory_limit.h"
 #include "bench/measure/process_stat.h"
+#include "bench/measure/row_runner.h"
 #include "bench/measure/statistics.h"
 #include "bench/workloads/distributions.h"
 
 namespace strata::bench {
 namespace {
 
-constexpr RecordsRow kLowMemoryRows[] = {
+constexpr ListedRow kLowMemoryRows[] = {
     {"get-uniform"},
     {"get-uniform-bytes", "KiB"},
     {"get-skewed"},
@@ -52,7 +53,7 @@ Status LoadCopies(const RecordsRound& round, const StoredRecords& records) {
 }
 
 Status ReadWithinLimit(const RecordsRound& round, const StoredRecords& records,
-                       uint64_t limit_bytes, RowValues* values) {
+                       uint64_t limit_bytes, RowRunner* runner) {
   constexpr uint64_t kGets = 20'000, kRanges = 20, kGet = PreparedReads::kGet;
   constexpr int kMaxWarmUps = 5;
   const double full = BytesReadFromDisk() + static_cast<double>(limit_bytes);
@@ -65,8 +66,8 @@ Status ReadWithinLimit(const RecordsRound& round, const StoredRecords& records,
     const double before = BytesReadFromDisk();
     ASSIGN_OR_RETURN(const ReadCost cost,
                      reads.Run(reader.get(), round.row_limit));
-    values->Set(row, cost.seconds / cost.calls);
-    values->Set(row + "-bytes", (BytesReadFromDisk() - before) / cost.calls);
+    runner->Set(row, cost.seconds / cost.calls);
+    runner->Set(row + "-bytes", (BytesReadFromDisk() - before) / cost.calls);
     return round.monitor->CheckInterrupt();
   };
   const uint64_t size = records.size(), rows = RangeRows(records);
@@ -142,17 +143,17 @@ StatusOr<Measurement> LowMemorySuite::Run(RecordsRound round) const {
   std::string& directory = round.options.directory;
   const std::string floor_path = JoinPath(directory, "floor");
   directory = JoinPath(directory, round.engine);
-  RowValues values;
+  RowRunner runner(round.monitor);
   if (!Env::Posix()->Exists(directory)) {
     round.monitor->Show("loading");
-    RETURN_IF_ERROR(values.SetInChild(
-        [&] { return LoadCopies(round, records); }, *round.monitor));
+    RETURN_IF_ERROR(
+        runner.SetInChild([&] { return LoadCopies(round, records); }));
   }
   // Pages that are cached already would not count towards the limit.
   RETURN_IF_ERROR(SyncFiles(directory, /*evict=*/true));
-  Status read = values.SetInChild(
-      [&] { return ReadWithinLimit(round, records, limit_bytes, &values); },
-      *round.monitor, cgroup, limit_bytes);
+  Status read = runner.SetInChild(
+      [&] { return ReadWithinLimit(round, records, limit_bytes, &runner); },
+      cgroup, limit_bytes);
   if (read.code() == Code::kDataLoss) return read;
   if (!read.ok()) return skip(round.engine + ": " + read.message());
   // Other pages for each engine, because the disk may have a cache.
@@ -160,9 +161,9 @@ StatusOr<Measurement> LowMemorySuite::Run(RecordsRound round) const {
       const double floor_seconds,
       RangeFloor(records, floor_path,
                  round.seed + std::hash<std::string>()(round.engine)));
-  values.Set("range-floor", floor_seconds);
-  values.Set("files", static_cast<double>(AllocatedBytes(directory)));
-  result.metrics = values.Metrics(kLowMemoryRows);
+  runner.Set("range-floor", floor_seconds);
+  runner.Set("files", static_cast<double>(AllocatedBytes(directory)));
+  result.metrics = runner.ListedMetrics(kLowMemoryRows);
   return result;
 }
 

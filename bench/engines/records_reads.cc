@@ -9,7 +9,6 @@
 #include "bench/engines/engines.h"
 #include "bench/engines/records_access.h"
 #include "bench/measure/process_stat.h"
-#include "bench/measure/statistics.h"
 #include "bench/workloads/distributions.h"
 
 namespace strata::bench {
@@ -44,15 +43,17 @@ struct ReadPass {
 StatusOr<double> MedianOfPasses(const RecordsRound& round, const ReadPass& pass,
                                 StoreReader* reader) {
   const StoredRecords records(round.records);
-  std::vector<double> times;
-  for (int i = 0; i < kReadPasses; ++i) {
+  uint64_t seed = round.seed * kReadPasses;
+  const TimedPass read = [&]() -> StatusOr<MeanCost> {
     ASSIGN_OR_RETURN(const ReadCost cost,
-                     pass.Prepare(&records, round.seed * kReadPasses + i)
+                     pass.Prepare(&records, seed++)
                          .Run(reader, round.row_limit / kReadPasses));
-    times.push_back(cost.seconds / pass.Count(cost));
-    RETURN_IF_ERROR(round.monitor->CheckInterrupt());
-  }
-  return Median(times);
+    return MeanCost{.seconds = cost.seconds / pass.Count(cost)};
+  };
+  ASSIGN_OR_RETURN(
+      const MeanCost median,
+      MedianCost({.passes = kReadPasses, .pass = read}, *round.monitor));
+  return median.seconds;
 }
 
 double PrivateBytesInUse() {
@@ -62,8 +63,8 @@ double PrivateBytesInUse() {
 
 class RecordsReads {
  public:
-  RecordsReads(const RecordsRound& round, RowValues* values)
-      : round_(round), records_(round.records), values_(values) {}
+  RecordsReads(const RecordsRound& round, RowRunner* runner)
+      : round_(round), records_(round.records), runner_(runner) {}
 
   Status Run() {
     // First, because its scan also brings the files into the page cache.
@@ -93,7 +94,7 @@ class RecordsReads {
   Status InChild(const std::string& state,
                  const std::function<Status()>& work) {
     round_.monitor->Show(state);
-    return values_->SetInChild(work, *round_.monitor).WithContext(state);
+    return runner_->SetInChild(work).WithContext(state);
   }
 
   std::vector<ReadPass> PassesWithSeeks(uint64_t seeks) const {
@@ -113,9 +114,9 @@ class RecordsReads {
       if (!round_.Wants(pass.kind) && !round_.Wants("memory")) continue;
       ASSIGN_OR_RETURN(const double seconds,
                        MedianOfPasses(round_, pass, reader.get()));
-      values_->Set(pass.kind, seconds);
+      runner_->Set(pass.kind, seconds);
     }
-    values_->Set("memory", std::max(PrivateBytesInUse() - before, 0.0));
+    runner_->Set("memory", std::max(PrivateBytesInUse() - before, 0.0));
     // Reads make LevelDB compact, which must not be charged to the next row.
     return AwaitQuiet(round_.options.directory, *round_.monitor).status();
   }
@@ -128,24 +129,22 @@ class RecordsReads {
   }
 
   Status Reopen() {
-    constexpr size_t kOpens = 5;
     const ReadPass pass{"get"};
-    std::vector<double> times;
-    while (times.size() < kOpens) {
-      PreparedReads get = pass.Prepare(&records_, round_.seed + times.size());
+    uint64_t seed = round_.seed;
+    const TimedPass reopen = [&]() -> StatusOr<MeanCost> {
+      PreparedReads get = pass.Prepare(&records_, seed++);
       const Clock::time_point start = Clock::now();
       RETURN_IF_ERROR(OpenAndRead(round_.options, &get, pass.limit).status());
-      times.push_back(Seconds(Clock::now() - start));
-    }
-    values_->Set("reopen", Median(times));
-    return Status::Ok();
+      return MeanCost{.seconds = Seconds(Clock::now() - start)};
+    };
+    return runner_->Run({.name = "reopen", .passes = 5, .pass = reopen});
   }
 
   Status OpenFromDisk() {
     RETURN_IF_ERROR(SyncFiles(round_.options.directory, /*evict=*/true));
     const Clock::time_point start = Clock::now();
     const auto store = OpenStore(round_.engine, round_.options);
-    values_->Set("open-disk", Seconds(Clock::now() - start));
+    runner_->Set("open-disk", Seconds(Clock::now() - start));
     return store.status();
   }
 
@@ -160,7 +159,7 @@ class RecordsReads {
     ReclaimMappedFiles(round_.options.directory);
     RETURN_IF_ERROR(SyncFiles(round_.options.directory, /*evict=*/true));
     ASSIGN_OR_RETURN(const ReadCost cost, gets.Run(reader.get()));
-    values_->Set("get-evicted", cost.seconds / pass.Count(cost));
+    runner_->Set("get-evicted", cost.seconds / pass.Count(cost));
     return Status::Ok();
   }
 
@@ -172,8 +171,8 @@ class RecordsReads {
       const double before = BytesReadFromDisk();
       ASSIGN_OR_RETURN(const ReadCost cost,
                        OpenAndRead(options, &reads, pass.limit));
-      values_->Set(row, cost.seconds / pass.Count(cost));
-      values_->Set(row + "-bytes",
+      runner_->Set(row, cost.seconds / pass.Count(cost));
+      runner_->Set(row + "-bytes",
                    (BytesReadFromDisk() - before) / pass.Count(cost));
       return Status::Ok();
     });
@@ -211,13 +210,13 @@ class RecordsReads {
 
   const RecordsRound& round_;
   const StoredRecords records_;
-  RowValues* const values_;
+  RowRunner* const runner_;
 };
 
 }  // namespace
 
-Status MeasureRecordsReads(const RecordsRound& round, RowValues* values) {
-  return RecordsReads(round, values).Run();
+Status MeasureRecordsReads(const RecordsRound& round, RowRunner* runner) {
+  return RecordsReads(round, runner).Run();
 }
 
 StatusOr<double> TimeRepeatedGets(const RecordsRound& round,

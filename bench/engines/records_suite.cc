@@ -21,13 +21,13 @@
 #include "bench/engines/records_reads.h"
 #include "bench/engines/suite_reads.h"
 #include "bench/measure/process_stat.h"
-#include "bench/measure/statistics.h"
+#include "bench/measure/row_runner.h"
 
 namespace strata::bench {
 namespace {
 
 // In the order of the report, which ranks the engines by the first.
-constexpr RecordsRow kRecordsRows[] = {
+constexpr ListedRow kRecordsRows[] = {
     {"get"},
     {"seek"},
     {"scan"},
@@ -79,7 +79,8 @@ class RecordsSuite {
         monitor_(round.monitor),
         options_(round.options),
         order_(round.records->all.size()),
-        random_(round.seed) {
+        random_(round.seed),
+        runner_(round.monitor) {
     std::iota(order_.begin(), order_.end(), 0);
   }
 
@@ -87,9 +88,8 @@ class RecordsSuite {
     Shuffle();
     // An engine's threads can outlive its store, so this process opens none
     // until its last fork.
-    RETURN_IF_ERROR(
-        values_.SetInChild([this] { return MeasureLoad(); }, *monitor_));
-    RETURN_IF_ERROR(MeasureRecordsReads(round_, &values_));
+    RETURN_IF_ERROR(runner_.SetInChild([this] { return MeasureLoad(); }));
+    RETURN_IF_ERROR(MeasureRecordsReads(round_, &runner_));
     RETURN_IF_ERROR(MeasureVersions());
     if (Wants("queue")) {
       RETURN_IF_ERROR(WithEmptyStore([this] { return MeasureQueue(); }));
@@ -105,7 +105,7 @@ class RecordsSuite {
     }
     Measurement result{.target = round_.engine,
                        .workload = "embedded",
-                       .metrics = values_.Metrics(kRecordsRows),
+                       .metrics = runner_.ListedMetrics(kRecordsRows),
                        .notes = notes_};
     const auto read_nothing = [](const Metric& row) {
       return row.name.ends_with("-disk-bytes") && row.value == 0;
@@ -144,11 +144,7 @@ class RecordsSuite {
   }
 
   Status Time(const std::string& row, uint64_t operations, const Work& work) {
-    monitor_->Show(row);
-    const CostMeter meter;
-    RETURN_IF_ERROR(work());
-    values_.Set(row, meter.Per(operations).seconds);
-    return monitor_->CheckInterrupt();
+    return runner_.Run({.name = row, .pass = Timed(operations, work)});
   }
 
   void Shuffle() {
@@ -160,7 +156,7 @@ class RecordsSuite {
   Status Settle() { return SettleStore(round_.engine, options_, *monitor_); }
 
   void AddPerByte(const std::string& row, double bytes) {
-    values_.Set(row, bytes / static_cast<double>(round_.records->bytes()));
+    runner_.Set(row, bytes / static_cast<double>(round_.records->bytes()));
   }
 
   Status Load() {
@@ -250,22 +246,25 @@ class RecordsSuite {
   // space that those edits have left.
   Status MeasureShortRuns() {
     constexpr size_t kRuns = 10;
-    monitor_->Show("open-put");
     const uint64_t before = CountWrittenBytes(options_.directory).bytes;
-    std::vector<double> times;
-    while (times.size() < kRuns) {
-      RETURN_IF_ERROR(SyncFiles(options_.directory, /*evict=*/true));
-      const DataRecord& record = edited_.all[times.size() % order_.size()];
-      const Change change{.key = record.key, .value = record.value};
-      const CostMeter meter;
-      RETURN_IF_ERROR(WithStore([&] { return store_->Write({&change, 1}); }));
-      times.push_back(meter.Per(1).seconds);
-    }
-    values_.Set("open-put", Median(times));
+    size_t runs = 0;
+    Change change;
+    const Work prepare = [&] {
+      const DataRecord& record = edited_.all[runs++ % order_.size()];
+      change = {.key = record.key, .value = record.value};
+      return SyncFiles(options_.directory, /*evict=*/true);
+    };
+    const Work put = [&] {
+      return WithStore([&] { return store_->Write({&change, 1}); });
+    };
+    RETURN_IF_ERROR(runner_.Run({.name = "open-put",
+                                 .passes = kRuns,
+                                 .prepare = prepare,
+                                 .pass = Timed(1, put)}));
     const uint64_t written =
         CountWrittenBytes(options_.directory).bytes - before;
     if (written > 0) {
-      values_.Set("open-put-written", static_cast<double>(written) / kRuns);
+      runner_.Set("open-put-written", static_cast<double>(written) / kRuns);
     }
     return Status::Ok();
   }
@@ -283,7 +282,7 @@ class RecordsSuite {
     of_edited.records = &edited_;
     ASSIGN_OR_RETURN(const double seconds,
                      TimeRepeatedGets(of_edited, old.get()));
-    values_.Set("get-old", seconds);
+    runner_.Set("get-old", seconds);
     return Status::Ok();
   }
 
@@ -352,7 +351,7 @@ class RecordsSuite {
             [&, i] { results[i] = PutUntil(deadline, end, &next); });
       }
       threads.clear();
-      values_.Set(row, meter.Per(next - 1).seconds);
+      runner_.Set(row, meter.Per(next - 1).seconds);
       for (const Status& result : results) RETURN_IF_ERROR(result);
       return Status::Ok();
     });
@@ -366,12 +365,12 @@ class RecordsSuite {
       RETURN_IF_ERROR(WriteBareRecords(records, path));
       ASSIGN_OR_RETURN(const double seconds,
                        FirstReadFloor(records, path, round_.seed));
-      values_.Set("read-floor", seconds);
+      runner_.Set("read-floor", seconds);
     }
     if (round_.engine == "strata-zstd" && Wants("zstd-floor")) {
       ASSIGN_OR_RETURN(const double seconds,
                        DecompressionFloor(records, round_.seed));
-      values_.Set("zstd-floor", seconds);
+      runner_.Set("zstd-floor", seconds);
     }
     return Status::Ok();
   }
@@ -383,7 +382,7 @@ class RecordsSuite {
   std::vector<size_t> order_;  // a permutation of the records
   Random random_;
   std::unique_ptr<Store> store_;
-  RowValues values_;
+  RowRunner runner_;
   std::vector<std::string> notes_;
 };
 
@@ -391,7 +390,7 @@ class RecordsSuite {
 
 Status ValidateRecordsRows(const std::vector<std::string>& rows) {
   std::vector<std::string> known;
-  for (const RecordsRow& row : kRecordsRows) known.emplace_back(row.name);
+  for (const ListedRow& row : kRecordsRows) known.emplace_back(row.name);
   known.insert(known.end(), {"all", LowMemorySuite::kRows});
   if (rows.empty()) return InvalidArgumentError("name a row");
   if (rows.size() > 1 && std::ranges::count(rows, known.back()) > 0) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <ctime>
 #include <thread>
 #include <vector>
 
@@ -11,10 +10,6 @@
 
 namespace strata::bench {
 namespace {
-
-double SuiteCpuSeconds() {
-  return static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
-}
 
 // The lookups of one thread.
 class LookupRun {
@@ -84,15 +79,6 @@ class LookupRun {
 
 Status WrongReadError() {
   return DataLossError("wrong result: a read differs from what was written");
-}
-
-CostMeter::CostMeter()
-    : cpu_seconds_(SuiteCpuSeconds()), began_(Clock::now()) {}
-
-MeanCost CostMeter::Per(uint64_t operations) const {
-  const auto count = static_cast<double>(operations);
-  return {Seconds(Clock::now() - began_) / count,
-          (SuiteCpuSeconds() - cpu_seconds_) / count};
 }
 
 StatusOr<uint64_t> SuiteReads::Verify(StoreReader* reader, uint64_t first,

@@ -8,28 +8,12 @@
 #include "bench/engines/store.h"
 #include "bench/engines/suite_data.h"
 #include "bench/measure/clock.h"
+#include "bench/measure/cost_meter.h"
 #include "bench/measure/monitor.h"
 
 namespace strata::bench {
 
 Status WrongReadError();
-
-// Of one operation. CPU time is that of all threads.
-struct MeanCost {
-  double seconds = 0;
-  double cpu_seconds = 0;
-};
-
-// Measures from its construction.
-class CostMeter {
- public:
-  CostMeter();
-  MeanCost Per(uint64_t operations) const;
-
- private:
-  const double cpu_seconds_;
-  const Clock::time_point began_;
-};
 
 struct LookupOptions {
   uint64_t calls = 1;          // fewer if they take more than 1.5 s

@@ -1,11 +1,9 @@
 #include "bench/engines/suite_rows.h"
 
 #include <algorithm>
-#include <string_view>
 
 #include "base/strings.h"
 #include "base/text.h"
-#include "bench/measure/format.h"
 
 namespace strata::bench {
 namespace {
@@ -74,13 +72,6 @@ constexpr SuiteRow kSuiteRows[] = {
 
 }  // namespace
 
-double InUnit(double value, std::string_view unit) {
-  if (unit == "µs") return value * 1e6;
-  if (unit == "ms") return value * 1e3;
-  if (unit == "KiB") return value / 1024;
-  return unit == "MiB" ? value / kMebibyte : value;
-}
-
 std::vector<std::string> SuiteRows::Groups() {
   std::vector<std::string> groups = {"all"};
   for (const SuiteRow& row : kSuiteRows) {
@@ -116,16 +107,14 @@ bool SuiteRows::WantsAny(std::initializer_list<const char*> names) const {
                              [this](const char* name) { return Wants(name); });
 }
 
-std::vector<Metric> SuiteRows::Metrics() const {
-  std::vector<Metric> metrics;
-  for (const std::string suffix : {"", "-cpu"}) {
-    for (const SuiteRow& row : kSuiteRows) {
-      const auto found = values_.find(row.name + suffix);
-      if (found == values_.end() || !Wants(row.name)) continue;
-      metrics.push_back(
-          {found->first, row.unit, InUnit(found->second, row.unit)});
-    }
+std::vector<Metric> SuiteRows::Metrics(const RowRunner& runner) const {
+  std::vector<ListedRow> selected;
+  for (const SuiteRow& row : kSuiteRows) {
+    if (Wants(row.name)) selected.push_back({row.name, row.unit});
   }
+  std::vector<Metric> metrics = runner.ListedMetrics(selected);
+  for (const Metric& cpu : runner.ListedMetrics(selected, "-cpu"))
+    metrics.push_back(cpu);
   return metrics;
 }
 

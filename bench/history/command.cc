@@ -113,12 +113,15 @@ class HistoryCommand {
                            std::to_string(shape.keys) + " keys, values of " +
                            std::to_string(shape.value_bytes) + " B"});
       for (const HistoryEngine& engine : engines) {
-        const auto run = [&](int round) {
-          return RunTrial(engine, shape, store, round);
+        const auto run = [&](const std::string& directory, int round) {
+          return RunTrial(engine, shape, store, directory, round);
         };
-        trials.push_back({.name = shape.name + " on " + engine.name,
-                          .run = run,
-                          .in_child = true});
+        trials.push_back(ToTrial({.workload = shape.name,
+                                  .target = engine.name,
+                                  .parent = store.directory,
+                                  .needed_bytes = kReservedBytes,
+                                  .in_child = true,
+                                  .run = run}));
       }
     }
     RETURN_IF_ERROR(RunExperiment(context_, trials, options_.rounds, &report));
@@ -179,13 +182,11 @@ class HistoryCommand {
     return Chosen(shapes, Rows(), &HistoryShape::name);
   }
 
-  StatusOr<std::vector<Measurement>> RunTrial(const HistoryEngine& engine,
-                                              const HistoryShape& shape,
-                                              StoreOptions store,
-                                              int number) const {
-    ASSIGN_OR_RETURN(const auto scratch,
-                     ScratchDirectory::Create(store.directory, kReservedBytes));
-    store.directory = scratch->path();
+  StatusOr<Measurement> RunTrial(const HistoryEngine& engine,
+                                 const HistoryShape& shape, StoreOptions store,
+                                 const std::string& directory,
+                                 int number) const {
+    store.directory = directory;
     const HistoryRound round{
         .open = engine.open,
         .options = OwnOptions(engine.library, store),
@@ -195,10 +196,7 @@ class HistoryCommand {
             Given("duration") ? options_.drive.duration : kDefaultRowLimit,
         .seed = options_.drive.seed + number - 1,
         .monitor = context_.monitor};
-    ASSIGN_OR_RETURN(Measurement result, RunHistoryRound(round));
-    result.target = engine.name;
-    result.workload = shape.name;
-    return std::vector{std::move(result)};
+    return RunHistoryRound(round);
   }
 
   const Context& context_;

@@ -9,7 +9,7 @@
 #include "bench/engines/suite_reads.h"
 #include "bench/history/block_floor.h"
 #include "bench/measure/process_stat.h"
-#include "bench/measure/statistics.h"
+#include "bench/measure/row_runner.h"
 
 namespace strata::bench {
 namespace {
@@ -106,16 +106,17 @@ RowSink CopyRowsTo(std::string* out) {
   };
 }
 
-class HistoryRunner {
+class HistorySuite {
  public:
-  explicit HistoryRunner(const HistoryRound& round)
+  explicit HistorySuite(const HistoryRound& round)
       : round_(round),
         changes_(round.shape.changes),
-        model_(round.shape, round.seed) {}
+        model_(round.shape, round.seed),
+        runner_(round.monitor) {}
 
   StatusOr<Measurement> Run() {
     RETURN_IF_ERROR(MeasureWrites());
-    if (!store_reads_) return result_;
+    if (!store_reads_) return Result();
     Random seeds(~round_.seed);
     for (const PastRow& row : kPastRows) {
       const uint64_t seed = seeds.Next();
@@ -124,24 +125,23 @@ class HistoryRunner {
     }
     if (Wants("block-floor")) RETURN_IF_ERROR(MeasureFloor());
     if (Wants("undo")) RETURN_IF_ERROR(MeasureUndo().WithContext("undo"));
-    return result_;
+    return Result();
   }
 
  private:
   bool Wants(const std::string& row) const {
     return std::ranges::count(round_.rows, row) > 0;
   }
-  void AddTime(const std::string& row, double seconds) {
-    result_.metrics.push_back({row, "µs", seconds * 1e6});
+  Measurement Result() const {
+    Measurement result{.metrics = runner_.Metrics()};
+    if (!written_by_device_) LeaveWritesUnjudged(&result);
+    return result;
   }
   void AddBytes(const std::string& row, double total,
                 Better better = Better::kLower) {
-    result_.metrics.push_back({row, "B", total / changes_, better});
+    runner_.Set(row, total / changes_, "B", better);
   }
-  void StartRow(const std::string& row) {
-    round_.monitor->Show(row);
-    deadline_ = Clock::now() + round_.row_limit;
-  }
+  void StartTimeLimit() { deadline_ = Clock::now() + round_.row_limit; }
   bool HasTime() const { return Clock::now() < deadline_; }
 
   Status Reopen() {
@@ -187,11 +187,11 @@ class HistoryRunner {
     RETURN_IF_ERROR(Write(last - fifth + 1, last));
     RETURN_IF_ERROR(AwaitQuiet(directory, *round_.monitor).status());
     store_.reset();
-    AddTime("write", whole.Per(changes_).cpu_seconds);
-    AddTime("write-late", late.Per(fifth).cpu_seconds);
+    runner_.Set("write", whole.Per(changes_).cpu_seconds);
+    runner_.Set("write-late", late.Per(fifth).cpu_seconds);
     AddBytes("plain", plain_bytes_, Better::kNeither);
     AddBytes("written", CountWrittenBytes(directory).bytes - before.bytes);
-    if (!before.of_device) LeaveWritesUnjudged(&result_);
+    written_by_device_ = before.of_device;
     AddBytes("space", AllocatedBytes(directory));
     return Status::Ok();
   }
@@ -220,7 +220,7 @@ class HistoryRunner {
 
   // Returns the mean CPU time of a call, and drops the calls for which the row
   // has no time. It makes at least one.
-  StatusOr<double> Pass(const PastRow& row, std::vector<PastCall>* calls) {
+  StatusOr<MeanCost> Pass(const PastRow& row, std::vector<PastCall>* calls) {
     const RowSink read = CopyRowsTo(&read_), expect = CopyRowsTo(&expected_);
     double seconds = 0;
     size_t done = 0, checked = 0;
@@ -239,35 +239,45 @@ class HistoryRunner {
       if (read_ != expected_) return WrongReadError();
     } while (more());
     calls->resize(done);
-    return seconds / done;
+    return MeanCost{.cpu_seconds = seconds / done};
   }
 
   Status MeasureRead(const PastRow& row, uint64_t seed) {
     const std::string name = row.name;
     std::vector<PastCall> calls = DrawCalls(row.calls, seed);
-    RETURN_IF_ERROR(Reopen());
-    StartRow(name + "-first");
-    ASSIGN_OR_RETURN(const double first, Pass(row, &calls));
-    AddTime(name + "-first", first);
+    const TimedPass pass = [&] { return Pass(row, &calls); };
+    const auto reopen = [this] {
+      RETURN_IF_ERROR(Reopen());
+      StartTimeLimit();
+      return Status::Ok();
+    };
     // A cache may admit a block only at its second read. A slow row would have
     // no time for a third.
-    StartRow(name);
-    RETURN_IF_ERROR(Pass(row, &calls).status());
-    StartRow(name);
-    std::vector<double> passes;
-    do {
-      ASSIGN_OR_RETURN(const double seconds, Pass(row, &calls));
-      passes.push_back(seconds);
-    } while (passes.size() < kRepeatedPasses && HasTime());
-    AddTime(name, Median(passes));
-    return Status::Ok();
+    const auto warm_up = [&] {
+      StartTimeLimit();
+      RETURN_IF_ERROR(pass().status());
+      StartTimeLimit();
+      return Status::Ok();
+    };
+    return runner_.RunAll({
+        {.name = name + "-first",
+         .clock = &MeanCost::cpu_seconds,
+         .prepare = reopen,
+         .pass = pass},
+        {.name = name,
+         .clock = &MeanCost::cpu_seconds,
+         .passes = kRepeatedPasses,
+         .has_time = [this] { return HasTime(); },
+         .warm_up = warm_up,
+         .pass = pass},
+    });
   }
 
   Status MeasureFloor() {
     ASSIGN_OR_RETURN(
         const double seconds,
         BlockFloor(&model_, round_.options.directory + "/floor", round_.seed));
-    AddTime("block-floor", seconds);
+    runner_.Set("block-floor", seconds);
     return Status::Ok();
   }
 
@@ -276,7 +286,8 @@ class HistoryRunner {
     const int64_t to = kFirstChange + changes_ / 2;
     const int64_t last = model_.last_revision();
     RETURN_IF_ERROR(Reopen());
-    StartRow("undo");
+    round_.monitor->Show("undo");
+    StartTimeLimit();
     std::vector<std::string> folders;
     int64_t written = 0;
     const CostMeter meter;
@@ -290,7 +301,7 @@ class HistoryRunner {
                        store_->Undo(folders.back(), to, stamp));
       written += keys;
     } while (folders.size() < kUndoneFolders && HasTime());
-    AddTime("undo", meter.Per(std::max<int64_t>(written, 1)).cpu_seconds);
+    runner_.Set("undo", meter.Per(std::max<int64_t>(written, 1)).cpu_seconds);
     return CheckUndo(folders, to, written);
   }
 
@@ -321,7 +332,8 @@ class HistoryRunner {
   // Filled once, so that no row pays for its page faults.
   std::string read_ = std::string(1 << 20, ' ');
   std::string expected_;
-  Measurement result_;
+  bool written_by_device_ = true;
+  RowRunner runner_;
 };
 
 }  // namespace
@@ -333,7 +345,7 @@ std::vector<std::string> HistoryRowNames() {
 }
 
 StatusOr<Measurement> RunHistoryRound(const HistoryRound& round) {
-  return HistoryRunner(round).Run();
+  return HistorySuite(round).Run();
 }
 
 }  // namespace strata::bench

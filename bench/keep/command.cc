@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "bench/commands/scratch_directory.h"
+#include "bench/commands/experiment.h"
 #include "bench/keep/revert.h"
 #include "bench/keep/rounds.h"
 
@@ -53,19 +53,19 @@ line::Outcome RunKeepWorkload(const KeepWorkload& workload,
   for (const bool has_rule : {true, false}) {
     const char* const target =
         has_rule ? workload.with_rule : workload.without_rule;
-    const auto run = [&, has_rule,
-                      target](int) -> StatusOr<std::vector<Measurement>> {
-      ASSIGN_OR_RETURN(
-          const auto scratch,
-          ScratchDirectory::Create(options.directory,
-                                   writes * workload.disk_bytes_per_write));
-      Measurement result{.target = target, .workload = name};
-      ASSIGN_OR_RETURN(result.metrics,
-                       workload.run({scratch->path(), has_rule, keys, writes,
-                                     context.monitor}));
-      return std::vector{std::move(result)};
+    const auto run = [&, has_rule](const std::string& directory,
+                                   int) -> StatusOr<Measurement> {
+      Measurement result;
+      ASSIGN_OR_RETURN(result.metrics, workload.run({directory, has_rule, keys,
+                                                     writes, context.monitor}));
+      return result;
     };
-    trials.push_back({.name = name + " on " + target, .run = run});
+    trials.push_back(
+        ToTrial({.workload = name,
+                 .target = target,
+                 .parent = options.directory,
+                 .needed_bytes = writes * workload.disk_bytes_per_write,
+                 .run = run}));
   }
   RETURN_IF_ERROR(RunExperiment(context, trials, options.rounds, &report));
   return Publish(context, options.output, std::move(report));

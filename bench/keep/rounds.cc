@@ -1,17 +1,18 @@
 #include "bench/keep/rounds.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <functional>
 #include <memory>
 #include <string_view>
+#include <utility>
 
 #include "bench/cluster/objects.h"
 #include "bench/engines/strata_store.h"
 #include "bench/engines/suite_data.h"
 #include "bench/engines/suite_reads.h"
 #include "bench/measure/format.h"
+#include "bench/measure/row_runner.h"
 #include "strata/db.h"
 
 namespace strata::bench {
@@ -20,6 +21,7 @@ namespace {
 constexpr size_t kSmallBytes = 100, kDocumentBytes = 1000;
 constexpr uint64_t kDocuments = 100, kDays = 365;
 constexpr uint64_t kLastChanges = 100;
+constexpr size_t kKeptPasses = 9;
 
 std::string KeyIn(std::string_view prefix, uint64_t number) {
   return std::string(prefix) + std::to_string(1'000'000'000 + number);
@@ -33,10 +35,17 @@ Revision RevisionOfWrite(uint64_t index) {
 // The store of one round, and the round's results.
 class KeptStore {
  public:
-  explicit KeptStore(const KeepRound& round) : round_(round) {}
+  explicit KeptStore(const KeepRound& round)
+      : round_(round), runner_(round.monitor) {}
 
   Db* db() const { return db_.get(); }
-  std::vector<Metric>& metrics() { return metrics_; }
+  RowRunner& runner() { return runner_; }
+  // Those of the writes come first, whenever they were measured.
+  std::vector<Metric> Metrics() const {
+    std::vector<Metric> metrics = write_metrics_;
+    for (const Metric& row : runner_.Metrics()) metrics.push_back(row);
+    return metrics;
+  }
 
   Status Create(const std::string& kept_prefix) {
     RETURN_IF_ERROR(Open());
@@ -86,37 +95,39 @@ class KeptStore {
     ASSIGN_OR_RETURN(const DbStats stats, db_->GetStats());
     ASSIGN_OR_RETURN(const auto rules, db_->ListKeepRules());
     const KeptPrefix kept = rules.empty() ? KeptPrefix() : rules.front();
-    metrics_.insert(
-        metrics_.begin(),
-        {{"write-cpu", "µs", cpu_seconds * 1e6 / writes},
-         {"file-peak", "MiB",
-          std::max(peak_bytes_, stats.file_bytes) / kMebibyte},
-         {"file-used", "MiB", stats.live_bytes / kMebibyte},
-         {"kept", "MiB", kept.bytes / kMebibyte},
-         {"kept-versions", "", 1.0 * kept.versions, Better::kNeither}});
+    write_metrics_ = {
+        {"write-cpu", "µs", cpu_seconds * 1e6 / writes},
+        {"file-peak", "MiB",
+         std::max(peak_bytes_, stats.file_bytes) / kMebibyte},
+        {"file-used", "MiB", stats.live_bytes / kMebibyte},
+        {"kept", "MiB", kept.bytes / kMebibyte},
+        {"kept-versions", "", 1.0 * kept.versions, Better::kNeither}};
     return kept.bytes;
   }
 
   // `read` gets a new random number in each call.
-  Status Time(const std::string& row, uint64_t calls,
-              const std::function<Status(uint64_t)>& read) {
-    uint64_t done = 0;
-    return Median(row, [&]() -> StatusOr<MeanCost> {
+  TimedRow ReadRow(const std::string& name, uint64_t calls,
+                   std::function<Status(uint64_t)> read) {
+    auto pass = [this, calls, read = std::move(read),
+                 done = uint64_t{0}]() mutable -> StatusOr<MeanCost> {
       const CostMeter meter;
       for (uint64_t i = 0; i < calls; ++i)
         RETURN_IF_ERROR(read(Scatter(++done)));
       read_cpu_seconds_ += meter.Per(1).cpu_seconds;
       return meter.Per(calls);
-    });
+    };
+    return {.name = name, .passes = kKeptPasses, .pass = std::move(pass)};
   }
 
-  Status TimeOpen() {
-    return Median("open", [this]() -> StatusOr<MeanCost> {
+  TimedRow OpenRow() {
+    const auto close = [this] {
       db_.reset();
-      const CostMeter meter;
-      RETURN_IF_ERROR(Open());
-      return meter.Per(1);
-    });
+      return Status::Ok();
+    };
+    return {.name = "open",
+            .passes = kKeptPasses,
+            .prepare = close,
+            .pass = Timed(1, [this] { return Open(); })};
   }
 
  private:
@@ -128,27 +139,14 @@ class KeptStore {
     return Status::Ok();
   }
 
-  Status Median(const std::string& row,
-                const std::function<StatusOr<MeanCost>()>& pass) {
-    round_.monitor->Show(row);
-    std::array<double, 9> times = {};
-    for (double& time : times) {
-      RETURN_IF_ERROR(round_.monitor->CheckInterrupt());
-      ASSIGN_OR_RETURN(const MeanCost cost, pass());
-      time = cost.seconds * 1e6;
-    }
-    std::ranges::sort(times);
-    metrics_.push_back({row, "µs", times[times.size() / 2]});
-    return Status::Ok();
-  }
-
   const KeepRound& round_;
   const std::string pool_ = MakeValuePool(1 << 20, std::nullopt, /*seed=*/1);
   const CostMeter meter_;
   double read_cpu_seconds_ = 0;
   uint64_t peak_bytes_ = 0;
   std::unique_ptr<Db> db_;
-  std::vector<Metric> metrics_;
+  std::vector<Metric> write_metrics_;
+  RowRunner runner_;
 };
 
 // Each batch edits one document and many small values, and a few batches also
@@ -168,9 +166,9 @@ class KeptReads {
     if (!round_.has_rule) RETURN_IF_ERROR(TimePast());
     RETURN_IF_ERROR(store_.MeasureWrites(batches_ * (width_ + 1)).status());
     if (round_.has_rule) RETURN_IF_ERROR(TimePast());
-    RETURN_IF_ERROR(store_.TimeOpen());
+    RETURN_IF_ERROR(store_.runner().Run(store_.OpenRow()));
     RETURN_IF_ERROR(TimePresent());
-    return store_.metrics();
+    return store_.Metrics();
   }
 
  private:
@@ -199,13 +197,12 @@ class KeptReads {
 
   Status TimePast() {
     const uint64_t span = batches_ - oldest_;
-    RETURN_IF_ERROR(store_.Time(
-        "get-old", std::min<uint64_t>(span, 1000), [&](uint64_t random) {
-          const uint64_t at = oldest_ + random % span;
-          return store_.Expect(KeptStore::DocumentKey(at), RevisionOfWrite(at),
-                               store_.Document(at));
-        }));
-    RETURN_IF_ERROR(store_.Time("history", 20, [&](uint64_t random) -> Status {
+    const auto get = [&](uint64_t random) {
+      const uint64_t at = oldest_ + random % span;
+      return store_.Expect(KeptStore::DocumentKey(at), RevisionOfWrite(at),
+                           store_.Document(at));
+    };
+    const auto history = [&](uint64_t random) -> Status {
       const uint64_t last = batches_ - 1 - random % std::min(span, kDocuments);
       ASSIGN_OR_RETURN(const auto changes,
                        store_.db()->History(KeptStore::DocumentKey(last),
@@ -215,16 +212,20 @@ class KeptReads {
                          changes.back().kv->value ==
                              store_.Document(last - (count - 1) * kDocuments);
       return right ? Status::Ok() : WrongReadError();
-    }));
-    RETURN_IF_ERROR(TimeChanges("changes-busy", "conf/",
-                                batches_ - std::min(span, kLastChanges), 1));
-    return TimeChanges("changes-quiet", "quiet/", oldest_, QuietPeriod());
+    };
+    return store_.runner().RunAll({
+        store_.ReadRow("get-old", std::min<uint64_t>(span, 1000), get),
+        store_.ReadRow("history", 20, history),
+        ChangesRow("changes-busy", "conf/",
+                   batches_ - std::min(span, kLastChanges), 1),
+        ChangesRow("changes-quiet", "quiet/", oldest_, QuietPeriod()),
+    });
   }
 
   // `prefix` has a document in the batches that are multiples of `period`.
-  Status TimeChanges(const std::string& row, std::string_view prefix,
-                     uint64_t first, uint64_t period) {
-    return store_.Time(row, 1, [&](uint64_t) -> Status {
+  TimedRow ChangesRow(const std::string& row, std::string_view prefix,
+                      uint64_t first, uint64_t period) {
+    return store_.ReadRow(row, 1, [=, this](uint64_t) -> Status {
       uint64_t next = (first + period - 1) / period * period;
       ChangeIterator changes = store_.db()->Changes(
           {.prefix = prefix, .after = RevisionOfWrite(first) - 1});
@@ -243,10 +244,10 @@ class KeptReads {
       keys[i % keys_] = KeyIn("data/", i % keys_);
       values[i % keys_] = store_.Value(i % keys_, i, kSmallBytes);
     }
-    RETURN_IF_ERROR(store_.Time("get", 10 * keys_, [&](uint64_t random) {
+    const auto get = [&](uint64_t random) {
       return store_.Expect(keys[random % keys_], {}, values[random % keys_]);
-    }));
-    return store_.Time("scan", 20, [&](uint64_t) -> Status {
+    };
+    const auto scan = [&](uint64_t) -> Status {
       uint64_t next = 0;
       Iterator at = store_.db()->NewIterator({.prefix = "data/"});
       for (at.SeekToFirst(); at.Valid(); at.Next()) {
@@ -255,6 +256,10 @@ class KeptReads {
       }
       RETURN_IF_ERROR(at.status());
       return next == keys_ ? Status::Ok() : WrongReadError();
+    };
+    return store_.runner().RunAll({
+        store_.ReadRow("get", 10 * keys_, get),
+        store_.ReadRow("scan", 20, scan),
     });
   }
 
@@ -317,9 +322,9 @@ StatusOr<std::vector<Metric>> RunKeptPods(const KeepRound& round) {
     RETURN_IF_ERROR(store.Expect(key_of(i), RevisionOfWrite(i), value_of(i)));
   }
   const uint64_t plain = writes / (kPuts + 1) * kPuts * kPodBytes;
-  store.metrics().push_back({"plain", "MiB", plain / kMebibyte});
-  store.metrics().push_back({"kept-share", "%", 100.0 * kept / plain});
-  return store.metrics();
+  store.runner().Set("plain", static_cast<double>(plain), "MiB");
+  store.runner().Set("kept-share", 100.0 * kept / plain, "%");
+  return store.Metrics();
 }
 
 StatusOr<std::vector<Metric>> RunKeptYear(const KeepRound& round) {
@@ -343,7 +348,7 @@ StatusOr<std::vector<Metric>> RunKeptYear(const KeepRound& round) {
     RETURN_IF_ERROR(store.Expect(KeptStore::DocumentKey(edit), revisions[edit],
                                  store.Document(edit)));
   }
-  return store.metrics();
+  return store.Metrics();
 }
 
 }  // namespace strata::bench

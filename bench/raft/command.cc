@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "bench/commands/scratch_directory.h"
+#include "bench/commands/experiment.h"
 #include "bench/measure/format.h"
 #include "bench/raft/rounds.h"
 
@@ -19,22 +19,23 @@ Trial RaftTrial(const RunOptions& options, const RaftRound& round,
                 const std::string& target, const RaftWork& work) {
   const std::string workload = FormatBytes(round.command_bytes) + ", " +
                                FormatNumber(round.in_flight) + " in flight";
-  const auto run = [=](int) -> StatusOr<std::vector<Measurement>> {
-    ASSIGN_OR_RETURN(
-        const auto scratch,
-        ScratchDirectory::Create(options.directory, kRaftSpaceBytes));
+  const auto run = [=](const std::string& directory,
+                       int) -> StatusOr<Measurement> {
     RaftRound placed = round;
-    placed.directory = scratch->path();
+    placed.directory = directory;
     ASSIGN_OR_RETURN(Measurement result, work(placed));
-    result.target = target;
-    result.workload = workload;
     AddLatencyMetrics(&result);
     // A floor measures only the unavoidable system calls. It is a lower bound
     // and not a competitor, so its results are not ranked.
     for (Metric& metric : result.metrics) metric.better = Better::kNeither;
-    return std::vector{std::move(result)};
+    return result;
   };
-  return {.name = workload + " on " + target, .run = run, .in_child = true};
+  return ToTrial({.workload = workload,
+                  .target = target,
+                  .parent = options.directory,
+                  .needed_bytes = kRaftSpaceBytes,
+                  .in_child = true,
+                  .run = run});
 }
 
 line::Outcome RunRaftWorkload(const Context& context,
