@@ -43,8 +43,15 @@ class Package(dict[str, Any]):
 
     def __missing__(self, kind: str) -> Any:
         def declare(*_: Any, name: str = "", **attributes: Any) -> None:
+            if kind == "cc_library" and "files" in attributes:
+                attributes |= {"srcs": self.sources(attributes["files"], attributes.get("exclude", []))}
             self.rules[name] = Rule(kind, self.path, name, attributes)
         return declare
+
+    def sources(self, files: list[str], exclude: list[str]) -> list[str]:
+        """The .cc files that these attributes of tools/build/cc.bzl select."""
+        included, excluded = ([name.removesuffix(".cc") + ".cc" for name in names] for names in (files, exclude))
+        return self.glob(included, [*excluded, "**/*_test.cc"])
 
     def glob(self, include: list[str], exclude: Iterable[str] = (), **_: Any) -> list[str]:
         folder = self.file.parent
@@ -64,5 +71,4 @@ class Workspace:
         path, name = full_label(label).removeprefix("//").split(":")
         if path not in self.packages:
             self.packages[path] = Package(path)
-        rule = self.packages[path].rules[name]
-        return self.rule(full_label(rule.attributes["actual"], path)) if rule.kind == "alias" else rule
+        return self.packages[path].rules[name]

@@ -13,8 +13,61 @@ _SCRIPT = "//tools/build:unit.py"
 # gcc takes every file of a unit for a header, and would warn of the linkage of its types.
 _COPTS = [CXX_STANDARD, "-Wno-subobject-linkage"]
 
-# The flags of small tests and of the others. Except on Debian, glibc warns of _FORTIFY_SOURCE at -O0.
-_TEST_EFFORTS = [["-O0", "-U_FORTIFY_SOURCE"], ["-O1", "-Wno-maybe-uninitialized"]]
+# The flags of each level of optimization; "" is the build's own. gcc accepts a precompiled header only
+# at the level at which it was made. Except on Debian, glibc warns of _FORTIFY_SOURCE at -O0.
+_LEVELS = {
+    "": [],
+    "-O0": ["-O0", "-U_FORTIFY_SOURCE"],
+    "-O1": ["-O1", "-Wno-maybe-uninitialized"],
+}
+
+# Folders and targets at -O1, because their code runs rarely, or mostly waits for a disk or the network.
+# Not -O0: the linker could then choose their copy of a standard template for the hot paths too.
+_QUICK = [
+    "//base/cli",
+    "//bench/commands",
+    "//bench/report",
+    "//cmd",
+    "//extras/archive",
+    "//extras/console",
+    "//extras/imports",
+    "//extras/kubernetes",
+    "//extras/readable",
+    "//library/member",
+    "//library/plugin_check",
+    "//node/auth",
+    "//node/cluster/lineage",
+    "//node/cluster/rejoin",
+    "//node/limits/space",
+    "//node/limits/tenants",
+    "//node/repair",
+    "//node/replication/seed",
+    "//node/replication/standby",
+    "//node:directory",
+    "//node:members",
+    "//node:restore",
+    "//node:shared_replication",
+    "//node:start_plan",
+    "//plugins/postgres",
+    "//rpc/discovery",
+    "//rpc/http:client",
+    "//rpc/locks",
+    "//rpc/members",
+    "//rpc/monitor:metrics",
+    "//rpc/monitor:prefix_metrics",
+    "//rpc/x509",
+    "//server",
+    "//snapshot:snap_file",
+    "//tests/correctness/whole",
+]
+
+# Folders at -O0, because optimizing them takes longer than they ever run.
+_UNOPTIMIZED = [
+    "//docs/examples",
+    "//tests/etcd/conformance",
+    "//tests/library/client",
+    "//tests/server/logs",
+]
 
 # Libraries whose headers include etcd's messages. Their users get those precompiled.
 _WITH_MESSAGES = [
@@ -42,6 +95,22 @@ def _absolute(label):
         return "//" + native.package_name() + label
     return label if ":" in label else label + ":" + label.split("/")[-1]
 
+def _level(name, default = ""):
+    label = _absolute(":" + name)
+    for level, places in [("-O0", _UNOPTIMIZED), ("-O1", _QUICK)]:
+        if [place for place in places if label == place or label.replace(":", "/").startswith(place + "/")]:
+            return level
+    return default
+
+def _glob(files, exclude, suffix):
+    """The files with this suffix that cc_library's `files` and `exclude` select."""
+    include, exclude = [
+        [name if name.endswith((".cc", ".h")) else name + suffix for name in names]
+        for names in [files, exclude]
+    ]
+    found = native.glob(include, exclude = exclude + ["**/*_test.cc"], allow_empty = True)
+    return [file for file in found if file.endswith(suffix)]
+
 def _sources(name, srcs):
     """What is compiled for `srcs`. `name`_sources is the filegroup of the .cc files."""
     files = [src for src in srcs if src.endswith(".cc")]
@@ -61,43 +130,61 @@ def _sources(name, srcs):
         "//conditions:default": [name + "_unit"] + [src for src in srcs if src not in files],
     })
 
-def _with_precompiled(srcs, deps, variant = "", copts = []):
+def _with_precompiled(srcs, deps, level, variant = ""):
     """The attributes `copts` and `deps` of a target that uses a precompiled header."""
     if not [src for src in srcs if src.endswith(".cc")]:
         return {"deps": deps}
     with_messages = type(deps) == "list" and [dep for dep in deps if _absolute(dep) in _WITH_MESSAGES]
-    header = ("protobuf" if with_messages else "standard") + variant
+    header = ("protobuf" if with_messages else "standard") + variant + level
     return {
-        "copts": _COPTS + copts + select({
+        "copts": _COPTS + _LEVELS[level] + select({
             _APART: [],
             "//conditions:default": ["-include", "tools/build/{}.h".format(header), "-include", "tools/build/{}.own.h".format(header)],
         }),
         "deps": deps + ["//tools/build:" + header],
     }
 
-def cc_library(name, srcs = [], deps = [], **kwargs):
-    _cc_library(name = name, srcs = _sources(name, srcs), **dict(kwargs, **_with_precompiled(srcs, deps)))
+def cc_library(name, files = [], exclude = [], srcs = [], hdrs = [], deps = [], **kwargs):
+    """Bazel's rule, with two more attributes.
+
+    Args:
+      name: of the library.
+      files: sources and headers. "a/b" means a/b.cc and a/b.h, and "a/*" the folder a without its tests.
+      exclude: what `files` leaves out, in the same form.
+      srcs: other sources.
+      hdrs: other headers.
+      deps: as usual.
+      **kwargs: as usual.
+    """
+    for each in files + exclude:
+        if not _glob([each], [], ".cc") + _glob([each], [], ".h"):
+            fail("{} names no file".format(each))
+    srcs = srcs + _glob(files, exclude, ".cc")
+    kwargs.update(_with_precompiled(srcs, deps, _level(name)))
+    _cc_library(name = name, srcs = _sources(name, srcs), hdrs = hdrs + _glob(files, exclude, ".h"), **kwargs)
 
 def cc_binary(name, srcs, deps = [], **kwargs):
-    _cc_binary(name = name, srcs = _sources(name, srcs), **dict(kwargs, **_with_precompiled(srcs, deps)))
+    kwargs.update(_with_precompiled(srcs, deps, _level(name)))
+    _cc_binary(name = name, srcs = _sources(name, srcs), **kwargs)
 
 def cc_test(name, srcs, deps = [], size = "medium", **kwargs):
     # Optimizing a test's own code takes longer than it saves. What it tests is as shipped.
-    effort = _TEST_EFFORTS[0 if size == "small" else 1]
-    variant = "_gtest" + effort[0] if "//tools/third_party/system:gtest" in str(deps) else ""
-    kwargs.update(_with_precompiled(srcs, deps, variant, effort))
+    level = "-O0" if size == "small" else _level(name, default = "-O1")
+    variant = "_gtest" if "//tools/third_party/system:gtest" in str(deps) else ""
+    kwargs.update(_with_precompiled(srcs, deps, level, variant))
     _cc_test(name = name, srcs = _sources(name, srcs), size = size, **kwargs)
 
-def precompiled_gtest(name, includes, generated = []):
-    """Declares `name`-O0 and `name`-O1, for cc_test's two optimization levels."""
-    for effort in _TEST_EFFORTS:
-        precompiled_header(
-            name = name + effort[0],
-            copts = effort,
-            generated = generated,
-            includes = includes + ["gtest/gtest.h"],
-            visibility = ["//:__subpackages__"],
-        )
+def precompiled_headers(name, includes, generated = []):
+    """Declares a header for each level: `name`, `name`-O1, `name`_gtest-O0 and so on."""
+    for level, copts in _LEVELS.items():
+        for variant, more in [("", [])] + ([("_gtest", ["gtest/gtest.h"])] if level else []):
+            precompiled_header(
+                name = name + variant + level,
+                copts = copts,
+                generated = generated,
+                includes = includes + more,
+                tags = ["manual"],
+            )
 
 def all_cc():
     """The last line of a package with C++: declares :all_cc, which clang-tidy reads."""

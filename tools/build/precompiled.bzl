@@ -1,7 +1,7 @@
 """Headers that gcc parses once, instead of once for each translation unit.
 
-gcc uses NAME.h.gch when its flags match, and otherwise reads NAME.h, so the result
-is the same either way. With clang the headers are empty.
+gcc uses NAME.h.gch when its flags match, and otherwise reads NAME.h, which is only slower.
+.bazelrc makes that an error in this repository. With clang the headers are empty.
 
 gcc does not report the contents of NAME.h.gch to Bazel as inputs, so a change to one of our
 headers would go unnoticed. A unit therefore also includes NAME.own.h, which names those again.
@@ -12,12 +12,16 @@ load("@strata_rules//:defs.bzl", "CcInfo", "cc_common")
 # Our targets pass this flag themselves, because a workspace that depends on Strata may compile as C++20.
 CXX_STANDARD = "-std=c++23"
 
+# In C++23, libstdc++ has each unit compile its own std::string, which takes a tenth of the build's time.
+# base/std_string.cc has the one copy.
+_SHARED_STRING = "extern template class std::basic_string<char>;\n"
+
 def _root(ctx):
     return "/".join([part for part in [ctx.bin_dir.path, ctx.label.workspace_root] if part])
 
-def _write(ctx, suffix, includes):
+def _write(ctx, suffix, includes, end = ""):
     header = ctx.actions.declare_file(ctx.label.name + suffix)
-    ctx.actions.write(header, "".join(["#include {}\n".format(name) for name in includes]))
+    ctx.actions.write(header, "".join(["#include {}\n".format(name) for name in includes]) + end)
     return header
 
 def _precompile(ctx, toolchain, header, own):
@@ -53,7 +57,7 @@ def _precompiled_header_impl(ctx):
     else:
         own = [file for file in ctx.files.generated if file.extension == "h"]
         quoted = ['"{}"'.format(file.path[len(_root(ctx)) + 1:]) for file in own]
-        header = _write(ctx, ".h", ["<{}>".format(name) for name in ctx.attr.includes] + quoted)
+        header = _write(ctx, ".h", ["<{}>".format(name) for name in ctx.attr.includes] + quoted, _SHARED_STRING)
         files = [header, _write(ctx, ".own.h", quoted), _precompile(ctx, toolchain, header, own)] + own
     return [CcInfo(compilation_context = cc_common.create_compilation_context(
         headers = depset(files),
