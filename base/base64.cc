@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "base/format.h"
+
 namespace strata {
 namespace {
 
@@ -10,8 +12,8 @@ constexpr std::string_view kDigits =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 Status Illegal(size_t at) {
-  return InvalidArgumentError("illegal base64 data at input byte " +
-                              std::to_string(at));
+  return InvalidArgumentError(
+      Format("illegal base64 data at input byte {}", at));
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 #include "base/env.h"
 
+#include "base/format.h"
+
 namespace strata {
 
 namespace {
@@ -39,8 +41,8 @@ StatusOr<std::string> ReadFile(Env* env, const std::string& path,
   ASSIGN_OR_RETURN(auto file, env->Open(path, OpenMode::kReadOnly));
   ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   if (size > limit) {
-    return OutOfRangeError("read " + path + ": " + std::to_string(size) +
-                           " bytes, the limit is " + std::to_string(limit));
+    return OutOfRangeError(
+        Format("read {}: {} bytes, the limit is {}", path, size, limit));
   }
   std::string content(size, '\0');
   RETURN_IF_ERROR(file->ReadAt(0, size, content.data()));

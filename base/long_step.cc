@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstring>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace strata {
@@ -26,18 +27,19 @@ std::string AmountText(uint64_t amount, LongStep::Unit unit) {
 }  // namespace
 
 std::string LongStep::Report::Text() const {
-  std::string text = name + ": " + AmountText(done, unit);
+  std::string text = Format("{}: {}", name, AmountText(done, unit));
   // A total that has been exceeded was a wrong estimate.
   const bool has_total = total != 0 && done <= total;
-  if (has_total) text += " of " + AmountText(total, unit);
+  if (has_total) text += Format(" of {}", AmountText(total, unit));
   if (unit == Unit::kRevisions) text += " revisions";
   if (has_total) {
     const double part = static_cast<double>(done) / static_cast<double>(total);
-    text += " (" + std::to_string(static_cast<int>(100 * part)) + "%)";
+    text += Format(" ({}%)", static_cast<int>(100 * part));
   }
-  if (left) return text + ", about " + DurationText(*left) + " left";
-  return text + " after " +
-         DurationText(std::chrono::floor<std::chrono::seconds>(elapsed));
+  if (left) return Format("{}, about {} left", text, DurationText(*left));
+  return Format(
+      "{} after {}", text,
+      DurationText(std::chrono::floor<std::chrono::seconds>(elapsed)));
 }
 
 LongStep::LongStep(Logger* logger, std::string name, Unit unit, uint64_t total,

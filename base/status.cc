@@ -5,6 +5,7 @@
 #include <cstring>
 #include <system_error>
 
+#include "base/format.h"
 #include "base/shortage.h"
 
 namespace strata {
@@ -154,7 +155,7 @@ Status Status::WithMessage(std::string message) const {
 
 Status Status::WithContext(std::string_view context) const {
   if (ok()) return *this;
-  return WithMessage(std::string(context) + ": " + message());
+  return WithMessage(Format("{}: {}", context, message()));
 }
 
 std::ostream& operator<<(std::ostream& out, const Status& status) {
@@ -219,7 +220,7 @@ Status AsFinalWriteError(Status status) {
 
 Status ErrnoError(std::string_view what, int error_number) {
   std::string message =
-      std::string(what) + ": " + std::generic_category().message(error_number);
+      Format("{}: {}", what, std::generic_category().message(error_number));
   switch (error_number) {
     case EMFILE:
     case ENFILE:

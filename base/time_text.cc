@@ -9,6 +9,7 @@
 #include <set>
 #include <span>
 
+#include "base/format.h"
 #include "base/local_zone.h"
 #include "base/numbers.h"
 #include "base/strings.h"
@@ -276,8 +277,8 @@ StatusOr<int64_t> LocalMoment(std::string_view text, int64_t shown,
         " does not have the local zone's abbreviation; set TZ instead, or use";
   }
   if (moments.size() == 1) return *moments.begin();
-  return InvalidArgumentError(QuotedShort(text) + problem +
-                              " an offset such as +01:00");
+  return InvalidArgumentError(
+      Format("{}{} an offset such as +01:00", QuotedShort(text), problem));
 }
 
 StatusOr<PointInTime> Resolve(std::string_view text, const WrittenTime& time,
@@ -330,9 +331,9 @@ StatusOr<PointInTime> ParseAnyTime(std::string_view text, int64_t now,
   if (const auto time = ReadTime(lower))
     return Resolve(text, *time, now, tense);
   return InvalidArgumentError(
-      QuotedShort(text) +
-      " is not a valid time; write it as 2h, 9:30, yesterday, "
-      "\"2026-03-01 10:00\" or 2026-03-01T10:00:00Z");
+      Format("{} is not a valid time; write it as 2h, 9:30, yesterday, "
+             "\"2026-03-01 10:00\" or 2026-03-01T10:00:00Z",
+             QuotedShort(text)));
 }
 
 }  // namespace
@@ -369,8 +370,8 @@ bool HasCapitalM(std::string_view text) {
 Status RefuseCapitalM(std::string_view text) {
   if (!HasCapitalM(text)) return Status::Ok();
   return InvalidArgumentError(
-      "the M in " + QuotedShort(text) +
-      " is ambiguous; write m for minutes, or mo for months");
+      Format("the M in {} is ambiguous; write m for minutes, or mo for months",
+             QuotedShort(text)));
 }
 
 std::optional<int64_t> ParseTimestamp(std::string_view text) {
@@ -386,8 +387,9 @@ StatusOr<PointInTime> ParsePointInTime(std::string_view text, int64_t now,
   if (tense == Tense::kAny || point.nanos <= now + kFutureTolerance)
     return point;
   const std::chrono::seconds ahead((point.nanos - now) / kNanosPerSecond);
-  return InvalidArgumentError(QuotedShort(text) + " is " + DurationText(ahead) +
-                              " in the future; check its date and time zone");
+  return InvalidArgumentError(
+      Format("{} is {} in the future; check its date and time zone",
+             QuotedShort(text), DurationText(ahead)));
 }
 
 }  // namespace strata

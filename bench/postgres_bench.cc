@@ -21,6 +21,7 @@
 #include "base/bytes.h"
 #include "base/cli/parse.h"
 #include "base/cli/process.h"
+#include "base/format.h"
 #include "base/status.h"
 #include "bench/measure/histogram.h"
 #include "bench/print_json.h"
@@ -87,10 +88,11 @@ Status Outcome(PGconn* connection, PGresult* result) {
 
 // A connection and a prepared statement for each writer.
 StatusOr<std::vector<Writer>> InsertWriters(const Options& options) {
-  const std::string create = "CREATE TABLE " + options.name +
-                             " (id bigserial PRIMARY KEY, k bytea, v bytea)";
+  const std::string create =
+      Format("CREATE TABLE {} (id bigserial PRIMARY KEY, k bytea, v bytea)",
+             options.name);
   const std::string insert =
-      "INSERT INTO " + options.name + " (k, v) VALUES ($1, $2)";
+      Format("INSERT INTO {} (k, v) VALUES ($1, $2)", options.name);
   std::vector<Writer> writers;
   while (writers.size() < options.writers) {
     const std::shared_ptr<PGconn> owned(PQconnectdb(options.connection.c_str()),

@@ -1,5 +1,7 @@
 #include "engine/backend.h"
 
+#include "base/format.h"
+
 namespace strata::engine {
 
 std::string_view TableName(Table table) {
@@ -62,19 +64,17 @@ Status CheckBatch(const Batch& batch) {
   for (const Batch::Change& change : batch.changes()) {
     if (change.key.empty()) {
       return InvalidArgumentError(
-          "table " + std::string(TableName(change.table)) + ": empty key");
+          Format("table {}: empty key", TableName(change.table)));
     }
     if (change.key.size() > kMaxBackendKeyBytes) {
-      return InvalidArgumentError(
-          "table " + std::string(TableName(change.table)) +
-          ": key is too large: " + std::to_string(change.key.size()) +
-          " bytes");
+      return InvalidArgumentError(Format("table {}: key is too large: {} bytes",
+                                         TableName(change.table),
+                                         change.key.size()));
     }
     if (change.value.size() > kMaxBackendValueBytes) {
       return InvalidArgumentError(
-          "table " + std::string(TableName(change.table)) +
-          ": value is too large: " + std::to_string(change.value.size()) +
-          " bytes");
+          Format("table {}: value is too large: {} bytes",
+                 TableName(change.table), change.value.size()));
     }
   }
   return Status::Ok();

@@ -3,6 +3,7 @@
 #include <type_traits>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/wire.h"
 
 namespace strata::engine {
@@ -182,8 +183,8 @@ StatusOr<KeyValue> DecodeKeyValue(std::string_view bytes) {
   bool known = true;
   while (known && reader.Next(&field)) known = StoreField(field, &kv);
   if (!known || !reader.ok()) {
-    return DataLossError("a stored value is not a valid KeyValue: " +
-                         Printable(bytes));
+    return DataLossError(
+        Format("a stored value is not a valid KeyValue: {}", Printable(bytes)));
   }
   return kv;
 }

@@ -2,14 +2,16 @@
 
 #include <charconv>
 
+#include "base/format.h"
+
 namespace strata {
 
 StatusOr<Level> Level::Parse(std::string_view text) {
   for (const Level level : {V3_4(), V3_5(), V3_6(), V3_7()}) {
     if (text == level.ToString()) return level;
   }
-  return InvalidArgumentError("invalid etcd level " + std::string(text) +
-                              ": expected 3.4, 3.5, 3.6 or 3.7");
+  return InvalidArgumentError(
+      Format("invalid etcd level {}: expected 3.4, 3.5, 3.6 or 3.7", text));
 }
 
 StatusOr<Level> Level::OfClusterVersion(std::string_view version) {
@@ -23,14 +25,13 @@ StatusOr<Level> Level::OfClusterVersion(std::string_view version) {
     parsed.ec = std::errc::invalid_argument;
   }
   if (parsed.ec != std::errc()) {
-    return InvalidArgumentError("invalid cluster version: " +
-                                std::string(version));
+    return InvalidArgumentError(Format("invalid cluster version: {}", version));
   }
   if (major < 3 || (major == 3 && minor < 4)) return V3_4();
   if (major == 3 && minor <= V3_7().minor_) return Level(minor);
-  return FailedPreconditionError("the cluster is at version " +
-                                 std::string(version) +
-                                 ", but the latest supported version is 3.7");
+  return FailedPreconditionError(Format(
+      "the cluster is at version {}, but the latest supported version is 3.7",
+      version));
 }
 
 std::string Level::ToString() const { return "3." + std::to_string(minor_); }

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/format.h"
 #include "strata/requests.h"
 #include "strata/status.h"
 #include "strata/types.h"
@@ -27,8 +28,7 @@ inline constexpr uint32_t kAuthorField = 9070;
 inline Status CheckAuthor(std::string_view by) {
   if (by.size() <= kAuthorBytesMax) return Status::Ok();
   return InvalidArgumentError(
-      std::string("an author's name may have at most ") +
-      std::to_string(kAuthorBytesMax) + " bytes");
+      Format("an author's name may have at most {} bytes", kAuthorBytesMax));
 }
 
 // When a revision was written, and by whom. Borrows the names.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "node/common/layout.h"
 
 namespace strata::node {
@@ -18,10 +19,9 @@ Status CheckNotAboveStore(Env* env, const std::string& directory) {
   });
   if (store == names->end()) return Status::Ok();
   return FailedPreconditionError(
-      directory + " has no store, but " + JoinPath(directory, *store) +
-      " has one; use that as the data directory. To found an empty store "
-      "here, first create the folder " +
-      own);
+      Format("{} has no store, but {} has one; use that as the data directory. "
+             "To found an empty store here, first create the folder {}",
+             directory, JoinPath(directory, *store), own));
 }
 
 }  // namespace strata::node

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <string>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "engine/history/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
@@ -22,17 +23,18 @@ constexpr Duration kUploadPatience = std::chrono::seconds(30);
 constexpr Duration kUploadPoll = std::chrono::milliseconds(100);
 
 Remnant UnarchivedRemnant(const Status& cause) {
-  return {.kind = Remnant::Kind::kLog,
-          .description =
-              "the log keeps it, because the archive still needs the log (" +
-              cause.message() + "); repeat this once archiving works"};
+  return {
+      .kind = Remnant::Kind::kLog,
+      .description = Format("the log keeps it, because the archive still needs "
+                            "the log ({}); repeat this once archiving works",
+                            cause.message())};
 }
 
 // The archive deletes a base, and the changes after it, once the next base is
 // older than the retention.
 Remnant ArchiveRemnant(const ArchiveOptions& archive, int64_t wall_nanos) {
   Remnant remnant = {.kind = Remnant::Kind::kArchive,
-                     .description = "the archive " + archive.url};
+                     .description = Format("the archive {}", archive.url)};
   if (archive.retention == Duration::zero()) {
     remnant.description += " keeps everything, because its retention is 0";
     return remnant;
@@ -146,9 +148,9 @@ Status Erasure::NoteReader(const Status& status) {
   if (status.code() != Code::kAborted) return status;
   result_.remnants.push_back(
       {.kind = Remnant::Kind::kReader,
-       .description = "the database keeps it for a reader (" +
-                      status.message() +
-                      "); close or refresh the reader, and erase again"});
+       .description = Format("the database keeps it for a reader ({}); close "
+                             "or refresh the reader, and erase again",
+                             status.message())});
   return Status::Ok();
 }
 
@@ -232,11 +234,11 @@ Status Erasure::Finish(const ArchiveOptions& archive) {
     remnants.push_back({.kind = Remnant::Kind::kFiles, .description = text});
   }
   if (deps_.wal != nullptr && options.keep_log && !ReplacesLog()) {
-    remnants.push_back({.kind = Remnant::Kind::kLog,
-                        .description = "the backend \"mem\" needs all of " +
-                                       DataPaths(options).wal +
-                                       "; save a snapshot, and restore it into "
-                                       "a new directory"});
+    remnants.push_back(
+        {.kind = Remnant::Kind::kLog,
+         .description = Format("the backend \"mem\" needs all of {}; save a "
+                               "snapshot, and restore it into a new directory",
+                               DataPaths(options).wal)});
   }
   if (engine::KeptState(*deps_.store->Pin()->keyspace())
           .progress()

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "engine/history/keep_requests.h"
 #include "engine/history/read/past_tally.h"
 #include "engine/history/state/kept_state.h"
@@ -94,9 +95,10 @@ Status Keeper::CheckSpaceToSave() const {
       (gate.Check().ok() && needed <= gate.local_headroom() + reusable))
     return Status::Ok();
   return ResourceExhaustedError(
-             "cannot purge: saving the history of the other keys may take " +
-             std::to_string(needed) +
-             " bytes, which the disk lacks; free some space, or compact first")
+             Format("cannot purge: saving the history of the other keys may "
+                    "take {} bytes, which the disk lacks; free some space, or "
+                    "compact first",
+                    needed))
       .WithReason(Reason::kDiskFull);
 }
 

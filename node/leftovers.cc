@@ -4,6 +4,7 @@
 #include <functional>
 #include <string_view>
 
+#include "base/format.h"
 #include "base/shortage.h"
 #include "engine/convertible.h"
 #include "node/common/layout.h"
@@ -18,7 +19,7 @@ using Judge =
     std::function<Fate(std::string_view name, const std::string& path)>;
 
 std::string Deletable(const std::string& path) {
-  return path + " may have a copy; delete it once it is not needed";
+  return Format("{} may have a copy; delete it once it is not needed", path);
 }
 
 // Whether `path` is a folder with a file in it, at any depth. To be safe, it
@@ -70,15 +71,16 @@ Status Sweep(Env* env, const std::string& directory, const Judge& judge,
     const Fate fate = judge(name, path);
     if (fate == Fate::kReport) reported->push_back(Deletable(path));
     if (fate == Fate::kReportIncoming) {
-      reported->push_back(path +
-                          " may have a copy. It is a database that the member "
-                          "receives and may need, so leave it, and erase again "
-                          "later or after a restart");
+      reported->push_back(Format(
+          "{} may have a copy. It is a database that the member receives and "
+          "may need, so leave it, and erase again later or after a restart",
+          path));
     }
     if (fate == Fate::kReportLogOrCopy) {
-      reported->push_back(path +
-                          " has the member's log or a copy of it. Delete it "
-                          "only if it is a copy");
+      reported->push_back(
+          Format("{} has the member's log or a copy of it. Delete it only if "
+                 "it is a copy",
+                 path));
     }
     if (fate != Fate::kRemove) continue;
     RETURN_IF_ERROR(env->RemoveAll(path));

@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/format.h"
 #include "base/limits.h"
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
@@ -45,8 +46,9 @@ bool Counts(const Status& status) {
 // The error for a request that is in the log, but that damage keeps this member
 // from applying.
 Status Undecided(const Status& damage) {
-  return DataLossError(damage.message() +
-                       "; the request is in the log and may still take effect");
+  return DataLossError(
+      Format("{}; the request is in the log and may still take effect",
+             damage.message()));
 }
 
 // Every member sees the user in the entry, so all count a user's leases.

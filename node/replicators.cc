@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "base/loop/combining_loop.h"
 #include "base/loop/run_and_wait.h"
 #include "engine/store/lease_table.h"
@@ -47,9 +48,9 @@ uint64_t EntryBytes(const DataDir& dir) {
 Status CheckBackend(const NodeOptions& options) {
   if (options.backend == BackendKind::kBtree) return Status::Ok();
   return UnimplementedError(
-      "cluster members require the btree backend: --backend " +
-      std::string(engine::BackendName(options.backend)) +
-      " is for a single node only");
+      Format("cluster members require the btree backend: --backend {} is for a "
+             "single node only",
+             engine::BackendName(options.backend)));
 }
 
 std::optional<Origin> ForkOf(const NodeOptions& options, const DataDir& dir) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "engine/backends/backend_dir.h"
 #include "engine/backends/btree_backend.h"
 #include "node/directory/data_dir.h"
@@ -72,9 +73,9 @@ StatusOr<std::unique_ptr<engine::Store>> SnapshotInstaller::Open(
   ASSIGN_OR_RETURN(auto store, engine::Store::Open(std::move(backend), options,
                                                    world.logger));
   if (store->applied() < index) {
-    return DataLossError(paths.database + " came with the snapshot at entry " +
-                         std::to_string(index.value()) + ", but is at entry " +
-                         std::to_string(store->applied().value()));
+    return DataLossError(
+        Format("{} came with the snapshot at entry {}, but is at entry {}",
+               paths.database, index, store->applied()));
   }
   if (snapshot->data.empty()) {
     RETURN_IF_ERROR(AddMembers(*member_, *store, snapshot));

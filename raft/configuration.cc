@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/format.h"
+
 namespace strata::raft {
 namespace {
 
@@ -118,15 +120,15 @@ StatusOr<Configuration> ChangedBy(const Configuration& now,
 std::string ToString(const Configuration& configuration) {
   std::string text = "voters=" + ToString(configuration.voters.incoming);
   if (configuration.joint()) {
-    text += " outgoing=" + ToString(configuration.voters.outgoing);
+    text += Format(" outgoing={}", ToString(configuration.voters.outgoing));
   }
   if (!configuration.learners.empty()) {
-    text += " learners=" + ToString(configuration.learners);
+    text += Format(" learners={}", ToString(configuration.learners));
   }
   if (!configuration.learners_next.empty()) {
-    text += " next=" + ToString(configuration.learners_next);
+    text += Format(" next={}", ToString(configuration.learners_next));
   }
-  return configuration.auto_leave ? text + " auto" : text;
+  return configuration.auto_leave ? Format("{} auto", text) : text;
 }
 
 }  // namespace strata::raft

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "raft/raft.h"
 
 // The follower's rules: AppendEntries (paper 5.3, figure 2), InstallSnapshot
@@ -10,8 +11,9 @@ namespace strata::raft {
 
 Status Raft::HearLeader(Message message) {
   if (is_leader()) {
-    return InvalidArgumentError("raft: " + HexId(message.from.value()) +
-                                " is also the leader in this term");
+    return InvalidArgumentError(
+        Format("raft: {} is also the leader in this term",
+               HexId(message.from.value())));
   }
   // A candidate has lost; a follower may have learned its leader.
   if (follower() == nullptr || follower()->leader != message.from) {
@@ -105,10 +107,9 @@ void Raft::SendRefusal(const Message& message) {
 
 Status Raft::HandleHeartbeat(const Message& message) {
   if (message.commit > log_.last_index()) {
-    return DataLossError("raft: the leader's commit index is " +
-                         std::to_string(message.commit.value()) +
-                         ", but the local log ends at " +
-                         std::to_string(log_.last_index().value()))
+    return DataLossError(Format("raft: the leader's commit index is {}, but "
+                                "the local log ends at {}",
+                                message.commit, log_.last_index()))
         .WithReason(Reason::kLogContradicted);
   }
   log_.CommitTo(message.commit);

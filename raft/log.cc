@@ -4,14 +4,15 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 
 namespace strata::raft {
 
 Status LeaderLacksEntryError(LogIndex index) {
   return FailedPreconditionError(
-             "raft: the leader lacks entries that this member knows to be "
-             "committed: their logs differ at entry " +
-             std::to_string(index.value()))
+             Format("raft: the leader lacks entries that this member knows to "
+                    "be committed: their logs differ at entry {}",
+                    index))
       .WithReason(Reason::kLogContradicted)
       .WithHint(
           "keep this member's directory, because it may hold the only copy of "

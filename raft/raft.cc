@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/format.h"
 
 namespace strata::raft {
 namespace {
@@ -108,9 +109,9 @@ void Raft::Tick() {
 
 Status Raft::CheckMessage(const Message& message) const {
   const auto wrong = [&](std::string_view what) {
-    return InvalidArgumentError(
-        "raft: " + std::string(MessageTypeName(message.type)) + " from " +
-        HexId(message.from.value()) + " " + std::string(what));
+    return InvalidArgumentError(Format("raft: {} from {} {}",
+                                       MessageTypeName(message.type),
+                                       HexId(message.from.value()), what));
   };
   if (message.to != options_.id) return wrong("is for another member");
   if (message.from == MemberId()) return wrong("has no sender");

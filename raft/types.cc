@@ -1,5 +1,6 @@
 #include "raft/types.h"
 
+#include "base/format.h"
 #include "base/wire.h"
 #include "raft/entry_view.h"
 
@@ -51,7 +52,7 @@ using wire::Field;
 using wire::Type;
 
 Status NoSuchMessage(std::string_view name) {
-  return DataLossError("invalid raftpb." + std::string(name));
+  return DataLossError(Format("invalid raftpb.{}", name));
 }
 
 void AppendMembers(std::string* out, uint32_t field,

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/format.h"
 #include "base/status.h"
 #include "node/common/lock_queue.h"
 #include "recipes/queue_place.h"
@@ -31,7 +32,7 @@ StatusOr<std::optional<Leader>> FirstOf(const Db* db, std::string_view name,
 }  // namespace
 
 Election::Election(const Session& session, std::string_view name)
-    : name_("election " + std::string(name)),
+    : name_(Format("election {}", name)),
       place_(std::make_unique<QueuePlace>(session, name)) {}
 
 Election::~Election() = default;

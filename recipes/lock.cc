@@ -2,12 +2,13 @@
 
 #include <utility>
 
+#include "base/format.h"
 #include "recipes/queue_place.h"
 
 namespace strata {
 
 NamedLock::NamedLock(const Session& session, std::string_view name)
-    : name_("lock " + std::string(name)),
+    : name_(Format("lock {}", name)),
       place_(std::make_unique<QueuePlace>(session, name)) {}
 
 NamedLock::~NamedLock() = default;

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace strata {
@@ -29,9 +30,9 @@ Status KeyIsGone() {
 Status CheckIsContender(const KeyValue& earlier) {
   if (earlier.lease != LeaseId()) return Status::Ok();
   return FailedPreconditionError(
-             "the key " + QuotedShort(earlier.key) +
-             " is under this name, and has no lease, so it is data; choose a "
-             "name that no data begins with")
+             Format("the key {} is under this name, and has no lease, so it is "
+                    "data; choose a name that no data begins with",
+                    QuotedShort(earlier.key)))
       .WithReason(Reason::kLockNameInUse);
 }
 

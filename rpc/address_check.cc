@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/loop/detached.h"
 #include "base/mutex.h"
 #include "rpc/net/address.h"
@@ -68,10 +69,9 @@ Status CheckInDns(const std::string& address,
     }
   }
   return UnavailableError(
-      "tls: \"" + address + "\" does not match any of DNSNames [" +
-      x509::ListNames(sans) +
-      "]; reissue the certificate with subjectAltName=IP:" + address +
-      kHowToSkip);
+      Format("tls: \"{}\" does not match any of DNSNames [{}]; reissue the "
+             "certificate with subjectAltName=IP:{}{}",
+             address, x509::ListNames(sans), address, kHowToSkip));
 }
 
 }  // namespace

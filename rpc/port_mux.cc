@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/lifetime.h"
 #include "base/mutex.h"
 #include "rpc/address_check.h"
@@ -132,7 +133,7 @@ class RejectionLog {
  public:
   RejectionLog(Logger* logger, const std::string& endpoint)
       : logger_(logger),
-        message_("rejected connection on " + endpoint + " endpoint") {}
+        message_(Format("rejected connection on {} endpoint", endpoint)) {}
 
   void Add(Time now, const std::string& peer, const Status& why) {
     // Load balancers and TCP probes close connections before the handshake.

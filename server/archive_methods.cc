@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "extras/archive/standby/status_field.h"
@@ -19,9 +20,10 @@ std::string ArchiveProblems(const node::ArchiveStats& stats) {
     wire::AppendBytes(&fields, archive::kArchiveErrorField, ToUtf8(text));
   };
   if (stats.failing || stats.broken) {
-    add("archiving fails: lag " +
-        DurationText(std::chrono::round<std::chrono::milliseconds>(stats.lag)) +
-        "; " + stats.error.message());
+    add(Format(
+        "archiving fails: lag {}; {}",
+        DurationText(std::chrono::round<std::chrono::milliseconds>(stats.lag)),
+        stats.error.message()));
   }
   if (stats.failing && stats.broken) {
     add("the archive is broken, and needs a new base");

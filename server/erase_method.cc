@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/mutex.h"
 #include "node/erasure.h"
 #include "rpc/api/erase_call.h"
@@ -28,9 +29,9 @@ class ClientErasures {
     RETURN_IF_ERROR(node_->auth()->CheckRoot(credentials));
     ASSIGN_OR_RETURN(rpc::EraseCall call, rpc::EraseCall::Decode(request));
     if (call.member != node_->member_id()) {
-      return FailedPreconditionError("this is member " +
-                                     HexId(node_->member_id().value()) +
-                                     ", not " + HexId(call.member.value()));
+      return FailedPreconditionError(Format("this is member {}, not {}",
+                                            HexId(node_->member_id().value()),
+                                            HexId(call.member.value())));
     }
     const MutexLock lock(&mutex_);
     if (!running_.contains(call.ticket)) call.ticket = Begin();
@@ -65,9 +66,10 @@ class ClientErasures {
       return result;
     result.remnants.push_back(
         {.kind = Remnant::Kind::kFiles,
-         .description = "the audit log " + audit_.path +
-                        " and its rotated files keep the names of keys, "
-                        "without values, until rotation removes them"});
+         .description =
+             Format("the audit log {} and its rotated files keep the names of "
+                    "keys, without values, until rotation removes them",
+                    audit_.path)});
     return result;
   }
 

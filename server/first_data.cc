@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/long_step.h"
 #include "base/posix/environment.h"
 #include "base/random.h"
@@ -221,8 +222,8 @@ StatusOr<node::StartFacts::Archive> FirstData::InspectArchive() const {
   using Found = node::StartFacts::Archive;
   const StatusOr<bool> has_data = own_->archive.HasData();
   if (has_data.status().code() == Code::kCanceled) {
-    return Found{
-        .error = UnavailableError(options_.archive.url + " does not respond")};
+    return Found{.error = UnavailableError(
+                     Format("{} does not respond", options_.archive.url))};
   }
   if (!has_data.ok() || !*has_data) return Found{.error = has_data.status()};
   Found found{.has_data = true};
@@ -257,11 +258,12 @@ Status FirstData::Restore(StartPlan::Cause cause) const {
   if (restored.ok()) return Status::Ok();
   // DataLoss would suggest that this member's directory is damaged.
   return FailedPreconditionError(
-      "cannot restore " + from + ": " + restored.message() +
-      (restored.reason() == Reason::kTimelineRequired
-           ? ". For stratad, that is --restore-archive=" + from +
-                 " --restore-timeline=ID"
-           : ""));
+      Format("cannot restore {}: {}{}", from, restored.message(),
+             restored.reason() == Reason::kTimelineRequired
+                 ? Format(". For stratad, that is --restore-archive={} "
+                          "--restore-timeline=ID",
+                          from)
+                 : ""));
 }
 
 Status FirstData::RestoreSnapshot(node::RestoreOptions member) const {
@@ -304,7 +306,7 @@ Status FirstData::RestoreArchive(const RestoreSource& source,
           [&](const archive::Progress& progress) {
             if (!progress.phase.empty() && progress.phase != phase) {
               phase = progress.phase;
-              step.emplace(logger_, "restoring the archive, " + phase,
+              step.emplace(logger_, Format("restoring the archive, {}", phase),
                            LongStep::Unit::kItems, progress.total);
             }
             if (step && !progress.phase.empty()) step->Set(progress.done);

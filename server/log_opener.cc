@@ -5,6 +5,7 @@
 #include <future>
 #include <utility>
 
+#include "base/format.h"
 #include "node/common/log_services.h"
 #include "node/directory/data_dir.h"
 #include "rpc/monitor/metric_families.h"
@@ -58,13 +59,12 @@ Status CheckStoreIsNotLost(const ServerOptions& options,
   // Another instance may have just begun both the log and the archive.
   ASSIGN_OR_RETURN(last, world.replication->LastIndex());
   if (last > 0) return Status::Ok();
-  return checked.WithMessage(
+  return checked.WithMessage(Format(
       "refusing to begin an empty store: the replication log is empty, but the "
-      "archive " +
-      options.archive.url +
-      " has data. Restore it with `stratautl archive restore` and `stratautl "
-      "replication import` (docs/migrate.md). To start without that "
-      "data, use another archive, or set --archive-bootstrap=ignore");
+      "archive {} has data. Restore it with `stratautl archive restore` and "
+      "`stratautl replication import` (docs/migrate.md). To start without that "
+      "data, use another archive, or set --archive-bootstrap=ignore",
+      options.archive.url));
 }
 
 }  // namespace
@@ -151,8 +151,8 @@ Status LogOpener::ServeWaitingPorts() {
       options_,
       [this] {
         const Status why = failure();
-        return "waiting for the replication log" +
-               (why.ok() ? "" : ": " + why.message());
+        return Format("waiting for the replication log{}",
+                      why.ok() ? "" : ": " + why.message());
       },
       [] { return kWaitingMetrics; });
   return ports_->Listen(AllClientUrls(*options_), grpc, tls_, hooks_->logger);

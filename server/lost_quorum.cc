@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "node/cluster/rejoin/rejoin.h"
 #include "node/common/errors.h"
@@ -66,15 +67,16 @@ Isolation FindIsolation(const QuorumDeps& deps) {
   if (running - refusing.size() > voters / 2) return {};
   const std::string& name = deps.options->node.name;
   if (running > voters / 2) {
-    return {.text = name + " has no leader, because it is refused by " +
-                    Join(refusing, ",") + " (docs/recovery.md): " + why,
+    return {.text = Format("{} has no leader, because it is refused by {} "
+                           "(docs/recovery.md): {}",
+                           name, Join(refusing, ","), why),
             .refused = true};
   }
   missing.insert(missing.end(), refusing.begin(), refusing.end());
-  return {.text = "the quorum is lost: " + name + " reaches " +
-                  std::to_string(voters - missing.size()) + " of " +
-                  std::to_string(voters) + " voters, and not " +
-                  Join(missing, ",") + ". " + node::rejoin::kLostQuorumAdvice};
+  return {.text = Format(
+              "the quorum is lost: {} reaches {} of {} voters, and not {}. {}",
+              name, voters - missing.size(), voters, Join(missing, ","),
+              node::rejoin::kLostQuorumAdvice)};
 }
 
 void CheckQuorumLater(const QuorumDeps& deps, Loop* loop, Time warn_at) {

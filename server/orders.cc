@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "node/cluster/rejoin/record.h"
 #include "node/cluster/rejoin/recovery.h"
 #include "node/directory/data_dir.h"
@@ -80,8 +81,9 @@ Status CheckListed(const ServerOptions& options) {
                                              node.initial_cluster_token));
   if (std::ranges::count(listed, options.recover_from,
                          &snapshot::MemberRecord::name) == 0) {
-    return InvalidArgumentError("--recover-from names " + options.recover_from +
-                                ", which is not in --initial-cluster");
+    return InvalidArgumentError(
+        Format("--recover-from names {}, which is not in --initial-cluster",
+               options.recover_from));
   }
   return node::FindLocalMember(listed, node.name,
                                node.initial_advertise_peer_urls)

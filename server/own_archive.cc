@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "base/posix/environment.h"
 #include "base/random.h"
 #include "engine/btree/pinned_backend.h"
@@ -75,13 +76,12 @@ Status CheckExposesNothing(const SnapshotFacts& snapshot,
                            const std::string& url) {
   if (engine::KeptState(*latest.Pin()->keyspace()).policy().purges >
       snapshot.purges) {
-    return FailedPreconditionError(
+    return FailedPreconditionError(Format(
         "the archive shows that keys were purged after this snapshot, which "
-        "would bring them back. --restore-archive=" +
-        url +
-        " --restore-to-revision=" + std::to_string(snapshot.revision.value()) +
-        " restores the same state, and repeats the purges. Or give the member "
-        "a new --archive-url, and purge again");
+        "would bring them back. --restore-archive={} --restore-to-revision={} "
+        "restores the same state, and repeats the purges. Or give the member a "
+        "new --archive-url, and purge again",
+        url, snapshot.revision));
   }
   ASSIGN_OR_RETURN(const bool has_auth, archive::HasAuthEnabled(latest));
   if (!has_auth || snapshot.has_auth) return Status::Ok();

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "node/cluster/rejoin/old_files.h"
@@ -23,9 +24,9 @@ Status SuggestRejoin(const Status& failure) {
   if (!IsDamage(failure) || !node::rejoin::MayHeal(failure)) return failure;
   const std::string& hint = failure.hint();
   return failure.WithHint(
-      hint + (hint.empty() ? "" : "; ") +
-      "with --auto-rejoin, a cluster of three or more replaces a damaged "
-      "member by itself");
+      Format("{}{}with --auto-rejoin, a cluster of three or more replaces a "
+             "damaged member by itself",
+             hint, hint.empty() ? "" : "; "));
 }
 
 class RejoiningServer final : public Server {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "node/common/layout.h"
 #include "node/directory/data_dir.h"
 #include "node/directory/identity.h"
@@ -50,16 +51,14 @@ bool HasDefaultToken(const node::NodeOptions& node) {
 Status SecondClusterError(const rpc::HttpRequest& call,
                           const std::string& state) {
   const std::string to = Printable(HeaderOrEmpty(call, "X-Raft-To"));
-  return node::ForeignHistoryError(
-      "a peer at " + call.peer + " calls this address as member " + to +
-      " of its cluster, but " + state +
-      ". If the member has lost its disk, check the path and the mount, or "
-      "replace it: run `stratactl member remove " +
-      to +
-      "` and `member add`, and start it on an empty directory with the flags "
-      "that this prints. For a separate cluster, remove that member too, or "
-      "found it with a new --initial-cluster-token (in a program: "
-      "cluster_token)");
+  return node::ForeignHistoryError(Format(
+      "a peer at {} calls this address as member {} of its cluster, but {}. If "
+      "the member has lost its disk, check the path and the mount, or replace "
+      "it: run `stratactl member remove {}` and `member add`, and start it on "
+      "an empty directory with the flags that this prints. For a separate "
+      "cluster, remove that member too, or found it with a new "
+      "--initial-cluster-token (in a program: cluster_token)",
+      call.peer, to, state, to));
 }
 
 // False if the URL is one of this machine's, at a port that is not served.
@@ -113,9 +112,9 @@ bool HasNeverHadPeers(node::Node* node, std::atomic<LogIndex>* led_at) {
 Status SecondClusterFoundedError(const rpc::HttpRequest& call,
                                  const std::string& data_dir) {
   return SecondClusterError(
-      call, data_dir +
-                " has a second cluster, which was founded empty. Keep that "
-                "directory if clients have written to it");
+      call, Format("{} has a second cluster, which was founded empty. Keep "
+                   "that directory if clients have written to it",
+                   data_dir));
 }
 
 }  // namespace
@@ -145,7 +144,7 @@ Status ListenForOldPeers(const ServerOptions& options,
     }
     verdict->refusal.set_value(
         disputed ? SecondClusterFoundedError(call, data_dir)
-                 : SecondClusterError(call, data_dir + " is empty"));
+                 : SecondClusterError(call, Format("{} is empty", data_dir)));
   };
   RETURN_IF_ERROR(port->Listen(
       options.peer_urls, {rpc::WholeBodyRoute(PeerPort::kStreams, 0, serve)}));

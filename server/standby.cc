@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "base/posix/environment.h"
@@ -50,8 +51,9 @@ Status PromotionAbandoned() {
 
 Status NotPromoted(const Status& why) {
   return FailedPreconditionError(
-      "not promoted: " + why.message() +
-      ". --force promotes the standby with the data that it has");
+      Format("not promoted: {}. --force promotes the standby with the data "
+             "that it has",
+             why.message()));
 }
 
 class StandbyServer final : public Server {
@@ -390,7 +392,7 @@ void StandbyServer::Announce(std::optional<Duration> interval,
         "may not notice it";
   }
   logger_->Warn(warning);
-  remarks_ = "warning: " + warning + ".\n";
+  remarks_ = Format("warning: {}.\n", warning);
 }
 
 bool StandbyServer::Pause(Duration duration) {

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "node/limits/load/budget.h"
 #include "rpc/monitor/metric_families.h"
@@ -17,16 +18,17 @@ namespace {
 std::string LagText(const StandbyService& standby) {
   const std::optional<Duration> lag = standby.Lag();
   if (!lag.has_value()) return "lag unknown";
-  return "lag " +
-         DurationText(std::chrono::round<std::chrono::milliseconds>(*lag));
+  return Format(
+      "lag {}",
+      DurationText(std::chrono::round<std::chrono::milliseconds>(*lag)));
 }
 
 std::string StatusLine(const StandbyService& standby) {
   const Status error = standby.source->progress().error;
   const bool away = error.code() == Code::kUnavailable;
-  return "read-only standby: " + LagText(standby) +
-         (away ? "; cannot reach its archive" : "") +
-         (error.ok() ? "" : "; " + ToUtf8(error.message()));
+  return Format("read-only standby: {}{}{}", LagText(standby),
+                away ? "; cannot reach its archive" : "",
+                error.ok() ? "" : "; " + ToUtf8(error.message()));
 }
 
 }  // namespace
@@ -81,9 +83,9 @@ Status StandbyService::CheckReady() const {
   const bool stuck = !error.ok() && error.code() != Code::kUnavailable;
   const std::optional<Duration> lag = Lag();
   if (!stuck && lag.has_value() && *lag <= options.max_lag) return Status::Ok();
-  return UnavailableError(LagText(*this) + ", --standby-max-lag " +
-                          DurationText(options.max_lag) +
-                          (error.ok() ? "" : "; " + error.message()));
+  return UnavailableError(Format("{}, --standby-max-lag {}{}", LagText(*this),
+                                 DurationText(options.max_lag),
+                                 error.ok() ? "" : "; " + error.message()));
 }
 
 std::function<Status()> StandbyService::StandbyCheck() const {

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "extras/archive/writer/destination.h"
 #include "node/above_store.h"
 #include "node/directory/data_dir.h"
@@ -33,13 +34,13 @@ Status CheckNotRestoredAlone(const ServerOptions& options) {
       !IsRestoredAloneAndUnused(options.env, node::DataPaths(node))) {
     return Status::Ok();
   }
-  return FailedPreconditionError(
-      node.data_dir +
-      " was restored as a cluster of one member, and would not join the others "
-      "in --initial-cluster (in a program: peers). For one cluster, restore "
-      "every member again, and give each restore that --initial-cluster. To "
-      "run this member alone and add the others later, list only it for one "
-      "start, or start it with --force-new-cluster");
+  return FailedPreconditionError(Format(
+      "{} was restored as a cluster of one member, and would not join the "
+      "others in --initial-cluster (in a program: peers). For one cluster, "
+      "restore every member again, and give each restore that "
+      "--initial-cluster. To run this member alone and add the others later, "
+      "list only it for one start, or start it with --force-new-cluster",
+      node.data_dir));
 }
 
 // The URL of the archive that the directory has, and the options lack.
@@ -59,11 +60,11 @@ Status CheckArchiveNotOmitted(const ServerOptions& options) {
   ASSIGN_OR_RETURN(const NewOrders orders,
                    FindNewOrders(options, Logger::Null()));
   if (orders.recover) return Status::Ok();
-  return FailedPreconditionError(
-      "this member has archived to " + url +
-      ", and would now run without a backup; set --archive-url (in a program: "
-      "db.archive.url). To end its backup, start it once with "
-      "--archive-bootstrap=ignore (ignore_archived_data)");
+  return FailedPreconditionError(Format(
+      "this member has archived to {}, and would now run without a backup; set "
+      "--archive-url (in a program: db.archive.url). To end its backup, start "
+      "it once with --archive-bootstrap=ignore (ignore_archived_data)",
+      url));
 }
 
 // A member that joins gets its cluster's data, so its old files may lie in a

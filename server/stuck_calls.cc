@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "node/common/errors.h"
 #include "node/proto/rpc.pb.h"
@@ -26,8 +27,8 @@ bool IsSerializableRange(std::string_view bytes) {
 // etcd's client gives up a watch after that error, but resumes it after this
 // one.
 Status StuckWatchError(const StallWatch& stalls) {
-  return UnavailableError("etcdserver: this member is stuck: " +
-                          stalls.Check().message());
+  return UnavailableError(
+      Format("etcdserver: this member is stuck: {}", stalls.Check().message()));
 }
 
 // The open streams of the Watch method. Thread-safe.

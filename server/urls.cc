@@ -4,6 +4,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -27,22 +28,23 @@ StatusOr<std::string> ParseUrl(std::string_view text) {
   const std::string scheme = Lower(text.substr(0, colon));
   if (colon == std::string_view::npos || !IsScheme(scheme)) {
     return InvalidArgumentError(
-        "URL scheme must be http, https, unix, or unixs: " + std::string(text));
+        Format("URL scheme must be http, https, unix, or unixs: {}", text));
   }
   const std::string url = scheme + std::string(text.substr(colon));
   if (IsUnix(scheme)) return url;
   const std::string_view host = text.substr(colon + 3);
   if (ToUtf8(host) != host) {
-    return InvalidArgumentError("URL is not valid UTF-8: " + ToUtf8(url));
+    return InvalidArgumentError(
+        Format("URL is not valid UTF-8: {}", ToUtf8(url)));
   }
   if (host.find_first_of("/?#") != std::string_view::npos) {
-    return InvalidArgumentError("URL must not contain a path: " + url);
+    return InvalidArgumentError(Format("URL must not contain a path: {}", url));
   }
   const size_t port = host.rfind(':');
   if (port == std::string_view::npos || port == 0 ||
       !ParseInteger<uint16_t>(host.substr(port + 1))) {
     return InvalidArgumentError(
-        "URL address does not have the form \"host:port\": " + url);
+        Format("URL address does not have the form \"host:port\": {}", url));
   }
   return url;
 }
@@ -65,7 +67,8 @@ StatusOr<ListenUrl> ParseListenUrl(const std::string& url) {
   const std::string host = rest.substr(0, colon);
   if (host != "localhost" &&
       rpc::x509::CanonicalAddress(HostOf(rest)).empty()) {
-    return InvalidArgumentError("expected IP in URL for binding (" + url + ")");
+    return InvalidArgumentError(
+        Format("expected IP in URL for binding ({})", url));
   }
   return ListenUrl{.url = url,
                    .address = (host == "localhost" ? "127.0.0.1" : host) +

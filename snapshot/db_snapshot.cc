@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/host/allocation.h"
 
 namespace strata::snapshot {
@@ -22,8 +23,9 @@ StatusOr<std::unique_ptr<File>> NewPartFile(Env* env, const std::string& path) {
     const auto old = env->Open(path, OpenMode::kReadWrite);
     if (old.ok() && (*old)->Lock().code() == Code::kUnavailable) {
       return Status(Code::kAborted,
-                    "another process is writing " + path +
-                        "; wait for it, or choose another name");
+                    Format("another process is writing {}; wait for it, or "
+                           "choose another name",
+                           path));
     }
     RETURN_IF_ERROR(env->Remove(path));
   }
@@ -107,8 +109,8 @@ StatusOr<uint64_t> VerifyDbSnapshotFile(Env* env, const std::string& path) {
                    env->Open(path, OpenMode::kReadOnly));
   ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   if (size % kSmallestPageBytes != kSha256Bytes) {
-    return DataLossError(path + ": not a snapshot with a SHA-256 trailer: " +
-                         std::to_string(size) + " bytes");
+    return DataLossError(Format(
+        "{}: not a snapshot with a SHA-256 trailer: {} bytes", path, size));
   }
   const uint64_t database_bytes = size - kSha256Bytes;
   Sha256 checksum;
@@ -121,8 +123,9 @@ StatusOr<uint64_t> VerifyDbSnapshotFile(Env* env, const std::string& path) {
   std::string expected(kSha256Bytes, '\0');
   RETURN_IF_ERROR(file->ReadAt(database_bytes, kSha256Bytes, expected.data()));
   if (checksum.Finish() != expected) {
-    return DataLossError(path + " offset " + std::to_string(database_bytes) +
-                         ": the SHA-256 does not match the database");
+    return DataLossError(
+        Format("{} offset {}: the SHA-256 does not match the database", path,
+               database_bytes));
   }
   return database_bytes;
 }

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/shortage.h"
 #include "base/wire.h"
@@ -158,8 +159,9 @@ StatusOr<std::optional<RaftSnapshot>> LoadNewestSnapFile(
     damaged->push_back(
         {.path = path,
          .error = snapshot.ok()
-                      ? DataLossError(path + ": the snapshot's index or term "
-                                             "does not match the file name")
+                      ? DataLossError(Format("{}: the snapshot's index or term "
+                                             "does not match the file name",
+                                             path))
                       : snapshot.status()});
   }
   return std::optional<RaftSnapshot>();

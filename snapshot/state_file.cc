@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/host/allocation.h"
 
 namespace strata::snapshot {
@@ -58,8 +59,8 @@ class StateOutput final : public std::streambuf {
                                        block_.size() - kBlockHeadBytes, pbase(),
                                        bytes, kStateZstdLevel);
     if (ZSTD_isError(stored) != 0) {
-      status_ = ResourceExhaustedError(std::string("cannot compress: ") +
-                                       ZSTD_getErrorName(stored));
+      status_ = ResourceExhaustedError(
+          Format("cannot compress: {}", ZSTD_getErrorName(stored)));
       return;
     }
     StoreLittle32(block_.data(), static_cast<uint32_t>(stored));
@@ -125,8 +126,7 @@ class StateInput final : public std::streambuf {
 }  // namespace
 
 Status StateChecker::Damage(std::string_view what) const {
-  return DataLossError(name_ + " offset " + std::to_string(offset_) + ": " +
-                       std::string(what));
+  return DataLossError(Format("{} offset {}: {}", name_, offset_, what));
 }
 
 Status StateChecker::Add(std::string_view bytes) {
@@ -191,10 +191,9 @@ Status CopyState(const File& file, LogIndex index, const ByteSink& sink) {
   for (std::string part; checker.wanted() > 0;) {
     RETURN_IF_ERROR(ReadPart(file, &checker, &part));
     if (checker.index() != index) {
-      return DataLossError(file.path() +
-                           " offset 8: the snapshot is of entry " +
-                           std::to_string(checker.index().value()) +
-                           ", and not of " + std::to_string(index.value()));
+      return DataLossError(
+          Format("{} offset 8: the snapshot is of entry {}, and not of {}",
+                 file.path(), checker.index(), index));
     }
     RETURN_IF_ERROR(sink(part));
   }

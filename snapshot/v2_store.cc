@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "snapshot/member_json.h"
 #include "snapshot/snap_file.h"
@@ -134,8 +135,9 @@ bool ParseId(std::string_view text, MemberId* id) {
 
 Status UnknownKey(std::string_view path) {
   return FailedPreconditionError(
-      "the v2 store has the key " + Printable(path) +
-      ", which would be lost: strata has no v2 store");
+      Format("the v2 store has the key {}, which would be lost: strata has no "
+             "v2 store",
+             Printable(path)));
 }
 
 // Walks the tree and collects the known values.
@@ -144,8 +146,8 @@ class TreeReader {
   Status Walk(const OrderedJson& node, const std::string& path) {
     const OrderedJson* children = FindField(node, "Children");
     if (!node.is_object() || !(children == nullptr || children->is_object())) {
-      return DataLossError("the v2 store's node " + Printable(path) +
-                           " is damaged");
+      return DataLossError(
+          Format("the v2 store's node {} is damaged", Printable(path)));
     }
     if (children == nullptr) return Take(node, path);
     for (const auto& [name, child] : children->items()) {
@@ -166,8 +168,8 @@ class TreeReader {
     constexpr std::string_view kRemoved = "/0/removed_members/";
     std::string value;
     if (!ReadString(FindField(node, "Value"), &value)) {
-      return DataLossError("the v2 store's node " + Printable(path) +
-                           " has no value");
+      return DataLossError(
+          Format("the v2 store's node {} has no value", Printable(path)));
     }
     const std::string_view view = path;
     MemberId id;

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/wire.h"
 #include "wal/short_varint.h"
@@ -274,8 +275,8 @@ std::optional<SegmentName> SegmentName::Parse(std::string_view name) {
 }
 
 std::string LogPlace::SyncedText() const {
-  return "the log was synced up to offset " + std::to_string(offset) +
-         " (entry " + std::to_string(last_index.value()) + ")";
+  return Format("the log was synced up to offset {} (entry {})", offset,
+                last_index);
 }
 
 std::string EncodeSnapshot(const WalSnapshot& snapshot) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "wal/reader.h"
 
 namespace strata::wal {
@@ -34,9 +35,8 @@ class LiveCollector {
     if (received_ && log_.commit >= *received_) return BehindSnapshot();
     const LogIndex needed = std::max(log_.commit, applied_);
     if (last_ < applied_ || end() < needed) {
-      return DataLossError("the log ends before entry " +
-                           std::to_string(needed.value()) +
-                           ", which is committed");
+      return DataLossError(
+          Format("the log ends before entry {}, which is committed", needed));
     }
     return std::move(log_);
   }
@@ -53,8 +53,8 @@ class LiveCollector {
     }
     if (entry.index > end() + 1) {
       if (received_) return BehindSnapshot();
-      return DataLossError("entry " + std::to_string(entry.index.value()) +
-                           " follows entry " + std::to_string(end().value()));
+      return DataLossError(
+          Format("entry {} follows entry {}", entry.index, end()));
     }
     log_.entries.resize(entry.index - applied_ - 1);
     log_.entries.push_back(std::move(entry));
@@ -76,9 +76,9 @@ class LiveCollector {
 
   Status BehindSnapshot() const {
     return UnavailableError(
-        "the member has received a snapshot at entry " +
-        std::to_string(received_->value()) +
-        " and has not installed it yet; try again while the member runs");
+        Format("the member has received a snapshot at entry {} and has not "
+               "installed it yet; try again while the member runs",
+               received_->value()));
   }
 
   const LogIndex applied_;
@@ -112,9 +112,9 @@ StatusOr<LiveLog> ReadLiveLog(Env* env, const std::string& directory,
   }
   if (last) {
     RETURN_IF_ERROR(reader.status());
-    return DataLossError(directory + ": the log ends before entry " +
-                         std::to_string(last->value()) +
-                         ", which is committed");
+    return DataLossError(
+        Format("{}: the log ends before entry {}, which is committed",
+               directory, last->value()));
   }
   // A writer keeps changing the bytes after the last record.
   RETURN_IF_ERROR(end.has_writer ? reader.CheckSyncedPart()

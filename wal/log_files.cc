@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "wal/synced_file.h"
 
 namespace strata::wal {
@@ -15,8 +16,8 @@ StatusOr<std::vector<SegmentName>> ListSegments(Env* env,
     if (!file.ends_with(".wal")) continue;
     const std::optional<SegmentName> name = SegmentName::Parse(file);
     if (!name.has_value()) {
-      return DataLossError(JoinPath(directory, file) +
-                           ": invalid log segment name");
+      return DataLossError(
+          Format("{}: invalid log segment name", JoinPath(directory, file)));
     }
     names.push_back(*name);
   }
@@ -30,17 +31,17 @@ StatusOr<std::vector<SegmentName>> SelectSegments(
       names.rbegin(), names.rend(),
       [&](const SegmentName& name) { return name.first_index <= index; });
   if (after == names.rend()) {
-    return NotFoundError(directory + ": no log segment starts at or before " +
-                         std::to_string(index.value()))
+    return NotFoundError(Format("{}: no log segment starts at or before {}",
+                                directory, index))
         .WithReason(Reason::kLogSegmentMissing);
   }
   std::vector<SegmentName> selected(after.base() - 1, names.end());
   for (size_t i = 1; i < selected.size(); ++i) {
     if (selected[i].sequence != selected[i - 1].sequence + 1) {
-      return DataLossError(
-          JoinPath(directory, selected[i].ToString()) +
-          ": the preceding segment is missing; the previous file is " +
-          selected[i - 1].ToString());
+      return DataLossError(Format(
+          "{}: the preceding segment is missing; the previous file is {}",
+          JoinPath(directory, selected[i].ToString()),
+          selected[i - 1].ToString()));
     }
   }
   return selected;
@@ -63,9 +64,8 @@ Status LogFiles::CheckLastSegment() const {
                          names.back().sequence > synced->segment.sequence)) {
     return Status::Ok();
   }
-  return DataLossError(PathOf(synced->segment) +
-                       " offset 0: the segment is missing, but " +
-                       synced->SyncedText())
+  return DataLossError(Format("{} offset 0: the segment is missing, but {}",
+                              PathOf(synced->segment), synced->SyncedText()))
       .WithReason(Reason::kLogSegmentMissing);
 }
 
@@ -94,7 +94,8 @@ StatusOr<LockedLog> LockLog(Env* env, const std::string& directory,
     ASSIGN_OR_RETURN(log.last, std::move(file));
     return log;
   }
-  return UnavailableError("lock " + directory + ": another process writes it")
+  return UnavailableError(
+             Format("lock {}: another process writes it", directory))
       .WithReason(Reason::kLockHeld);
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/shortage.h"
 #include "wal/tail.h"
 
@@ -40,7 +41,7 @@ void WalReader::StartAt(const LogPlace& place) {
 }
 
 std::string WalReader::where() const {
-  return path() + " offset " + std::to_string(offset_);
+  return Format("{} offset {}", path(), offset_);
 }
 
 bool WalReader::Stop(Status status) {
@@ -52,7 +53,7 @@ bool WalReader::Stop(Status status) {
 }
 
 Status WalReader::Fault(std::string_view what) const {
-  return DataLossError(where() + ": " + std::string(what));
+  return DataLossError(Format("{}: {}", where(), what));
 }
 
 Status WalReader::EnterSegment() {
@@ -152,8 +153,8 @@ bool WalReader::Accept() {
   if (record.type == RecordType::kCrc || offset_ == 0) {
     if (Status status = CheckCrcRecord(); !status.ok()) return Stop(status);
   } else if (record.crc != crc32c::Extend(*chain_, record.data)) {
-    return Stop(Fault("crc mismatch in a record of type " +
-                      std::string(RecordTypeName(record.type))));
+    return Stop(Fault(Format("crc mismatch in a record of type {}",
+                             RecordTypeName(record.type))));
   }
   return Count();
 }
@@ -179,7 +180,7 @@ Status WalReader::CheckCrcRecord() {
     // More often than this record, the end of that segment is what was lost.
     const std::string previous =
         current_ == 0 ? "" : " " + files_.names[current_ - 1].ToString();
-    return Fault("crc mismatch with the previous segment" + previous);
+    return Fault(Format("crc mismatch with the previous segment{}", previous));
   }
   if (segment().sequence == 0 && record.crc != 0) {
     return Fault("crc mismatch: the first segment must start with 0");
@@ -216,13 +217,14 @@ Status WalReader::CheckSyncedPart() const {
     return Status::Ok();
   }
   if (offset_ >= synced_offset_) {
-    return DataLossError(path() + " offset " + std::to_string(synced_offset_) +
-                         ": the records up to here are not those that were "
-                         "synced; the file is from another log");
+    return DataLossError(
+        Format("{} offset {}: the records up to here are not those that were "
+               "synced; the file is from another log",
+               path(), synced_offset_));
   }
   const Status found = status_.ok() ? Fault("the log ends here") : status_;
-  return found.WithMessage(found.message() + ", but " +
-                           files_.synced->SyncedText());
+  return found.WithMessage(
+      Format("{}, but {}", found.message(), files_.synced->SyncedText()));
 }
 
 StatusOr<uint64_t> WalReader::JudgeEnd(uint64_t max_batch_bytes) {
@@ -246,7 +248,7 @@ StatusOr<uint64_t> WalReader::JudgeEnd(uint64_t max_batch_bytes) {
   if (tail.kind == Tail::Kind::kTorn) return tail.end;
   const Status found = status_.ok() ? Fault("invalid record") : status_;
   if (tail.why.empty()) return found;
-  return found.WithMessage(found.message() + " (" + tail.why + ")");
+  return found.WithMessage(Format("{} ({})", found.message(), tail.why));
 }
 
 }  // namespace strata::wal

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
+
 namespace strata::wal {
 namespace {
 
@@ -38,8 +40,8 @@ Status Replay::Add(const Record& record) {
     case RecordType::kCrc:
       break;
   }
-  return DataLossError("unknown record type " +
-                       std::to_string(static_cast<uint64_t>(record.type)));
+  return DataLossError(
+      Format("unknown record type {}", static_cast<uint64_t>(record.type)));
 }
 
 Status Replay::AddMetadata(std::string_view data) {
@@ -53,21 +55,21 @@ Status Replay::AddMetadata(std::string_view data) {
 
 Status Replay::CheckEntry(const raft::Entry& entry) const {
   if (entry.index == LogIndex(0) || entry.index > last_index_ + 1) {
-    return DataLossError("entry " + Number(entry.index) + " follows entry " +
-                         Number(last_index_));
+    return DataLossError(Format("entry {} follows entry {}",
+                                Number(entry.index), Number(last_index_)));
   }
   if (entry.index <= last_index_ && entry.index <= content_.hard_state.commit) {
-    return DataLossError("entry " + Number(entry.index) +
-                         " is overwritten, but " +
-                         Number(content_.hard_state.commit) + " is committed");
+    return DataLossError(Format("entry {} is overwritten, but {} is committed",
+                                Number(entry.index),
+                                Number(content_.hard_state.commit)));
   }
   if (entry.term == Term(0) || entry.term > kMaxTerm) {
-    return DataLossError("entry " + Number(entry.index) + " has term " +
-                         std::to_string(entry.term.value()));
+    return DataLossError(
+        Format("entry {} has term {}", Number(entry.index), entry.term));
   }
   if (entry.type == raft::EntryType::kConfChange && entry.data.empty()) {
-    return DataLossError("entry " + Number(entry.index) +
-                         " is an invalid membership change");
+    return DataLossError(Format("entry {} is an invalid membership change",
+                                Number(entry.index)));
   }
   return Status::Ok();
 }
@@ -84,15 +86,15 @@ Status Replay::AddEntry(std::string_view data) {
     return Status::Ok();
   }
   if (entry.index > CollectedTo() + 1) {
-    return DataLossError(
-        "entry " + Number(entry.index) +
-        " follows a snapshot newer than the starting snapshot, " +
-        Number(start_.index));
+    return DataLossError(Format(
+        "entry {} follows a snapshot newer than the starting snapshot, {}",
+        Number(entry.index), Number(start_.index)));
   }
   while (CollectedTo() >= entry.index) entries.pop_back();
   if (!entries.empty() && entries.back().term > entry.term) {
-    return DataLossError("entry " + Number(entry.index) +
-                         " has a lower term than the one before it");
+    return DataLossError(
+        Format("entry {} has a lower term than the one before it",
+               Number(entry.index)));
   }
   if (filter_.needed != nullptr) FilterBefore(entry);
   entries.push_back(std::move(entry));
@@ -127,9 +129,8 @@ void Replay::FilterBefore(const raft::Entry& entry) {
 Status Replay::AddState(std::string_view data) {
   ASSIGN_OR_RETURN(const raft::HardState state, raft::DecodeHardState(data));
   if (state.term < content_.hard_state.term) {
-    return DataLossError("the term decreases from " +
-                         std::to_string(content_.hard_state.term.value()) +
-                         " to " + std::to_string(state.term.value()));
+    return DataLossError(Format("the term decreases from {} to {}",
+                                content_.hard_state.term, state.term));
   }
   content_.hard_state = state;
   return Status::Ok();
@@ -139,10 +140,9 @@ Status Replay::AddSnapshot(std::string_view data) {
   ASSIGN_OR_RETURN(WalSnapshot snapshot, DecodeSnapshot(data));
   if (snapshot.index == start_.index) {
     if (snapshot.term != start_.term) {
-      return DataLossError("the snapshot at " + Number(start_.index) +
-                           " has term " +
-                           std::to_string(snapshot.term.value()) + ", not " +
-                           std::to_string(start_.term.value()));
+      return DataLossError(Format("the snapshot at {} has term {}, not {}",
+                                  Number(start_.index), snapshot.term,
+                                  start_.term));
     }
     start_found_ = true;
     // The snapshot came from the leader and conflicts with the local log, so
@@ -162,18 +162,18 @@ Status Replay::CheckEnd() const {
   // leader, without the entries between the two snapshots.
   const LogIndex last = CollectedTo();
   if (content_.hard_state.commit > last) {
-    return DataLossError("the log ends at entry " + Number(last) +
-                         ", but entry " + Number(content_.hard_state.commit) +
-                         " is committed");
+    return DataLossError(
+        Format("the log ends at entry {}, but entry {} is committed",
+               Number(last), Number(content_.hard_state.commit)));
   }
   if (durable_index_ > last) {
-    return DataLossError("the log ends at entry " + Number(last) +
-                         ", but entry " + Number(durable_index_) +
-                         " is in the backend");
+    return DataLossError(
+        Format("the log ends at entry {}, but entry {} is in the backend",
+               Number(last), Number(durable_index_)));
   }
   if (!start_found_) {
-    return NotFoundError("no record of the snapshot at " +
-                         Number(start_.index));
+    return NotFoundError(
+        Format("no record of the snapshot at {}", Number(start_.index)));
   }
   return Status::Ok();
 }
@@ -184,9 +184,8 @@ Status LogImage::SetEnd(WalReader* reader, uint64_t max_batch_bytes) {
   end.offset = reader->offset();
   end.crc = reader->crc();
   if (torn_end != 0) {
-    content.cut_tail = reader->where() + ": " +
-                       std::to_string(torn_end - end.offset) +
-                       " bytes of a torn write";
+    content.cut_tail = Format("{}: {} bytes of a torn write", reader->where(),
+                              torn_end - end.offset);
   }
   return Status::Ok();
 }

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/shortage.h"
 #include "wal/segment_preparer.h"
@@ -78,8 +79,8 @@ Status CutTail(const LockedLog& log, LogImage* image, Logger* logger) {
     RETURN_IF_ERROR(saved);
   }
   std::optional<std::string>& text = image->content.cut_tail;
-  text = text.value_or("") +
-         (saved.ok() ? ", saved as " + path : ", not saved: the disk is full");
+  text = text.value_or("") + (saved.ok() ? Format(", saved as {}", path)
+                                         : ", not saved: the disk is full");
   RETURN_IF_ERROR(CopyRange(nullptr, image->end.offset, image->torn_end,
                             log.last.get(), image->end.offset));
   logger->Info("cut off the torn end of the log", {{"where", *text}});

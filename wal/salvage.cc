@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "wal/tail.h"
 
 namespace strata::wal {
@@ -153,7 +154,7 @@ Status SalvageSegment(const LogFiles& files, size_t segment,
       at = {at.offset + frame.bytes, frame.record.crc};
       continue;
     }
-    const std::string where = path + " offset " + std::to_string(at.offset);
+    const std::string where = Format("{} offset {}", path, at.offset);
     const Tail tail = ExamineTail(bytes, name.sequence, at.offset,
                                   WalOptions().max_batch_bytes);
     const bool may_end = at.offset > 0 && at.offset >= synced;
@@ -161,11 +162,11 @@ Status SalvageSegment(const LogFiles& files, size_t segment,
     const std::optional<Cursor> next = resynchronizer.After(at.offset);
     if (may_end && !next && tail.kind == Tail::Kind::kTorn) {
       if (torn_end != nullptr) {
-        *torn_end = std::to_string(tail.end - at.offset) + " bytes at " + where;
+        *torn_end = Format("{} bytes at {}", tail.end - at.offset, where);
       }
       return Status::Ok();
     }
-    RETURN_IF_ERROR(visit(DataLossError(where + ": invalid record")));
+    RETURN_IF_ERROR(visit(DataLossError(Format("{}: invalid record", where))));
     if (!next) return Status::Ok();
     at = *next;
   }

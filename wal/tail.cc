@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "wal/format.h"
 
 namespace strata::wal {
@@ -141,7 +142,7 @@ Tail ExamineTail(std::string_view segment, uint64_t sequence, uint64_t offset,
   for (uint64_t at = offset + kLengthBytes; at < end; at += kLengthBytes) {
     if (!HasSyncMark(segment, sequence, at)) continue;
     tail.kind = Tail::Kind::kDamaged;
-    tail.why = "the log was synced up to offset " + std::to_string(at);
+    tail.why = Format("the log was synced up to offset {}", at);
     return tail;
   }
   // A record that is larger than a batch may hold anything, even another log.
@@ -151,7 +152,7 @@ Tail ExamineTail(std::string_view segment, uint64_t sequence, uint64_t offset,
   const uint64_t later = FindLaterRecords(segment, beyond);
   if (later != 0) {
     tail.kind = Tail::Kind::kDamaged;
-    tail.why = "there are later records at offset " + std::to_string(later);
+    tail.why = Format("there are later records at offset {}", later);
     return tail;
   }
   tail.kind = Tail::Kind::kTorn;

@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "wal/format.h"
 #include "wal/log_files.h"
 #include "wal/segment_preparer.h"
@@ -39,8 +40,8 @@ StatusOr<UnsyncedLog> ReadMarker(Env* env, const std::string& path) {
                           ? NextFrame(bytes, metadata.bytes, &crc)
                           : metadata;
   if (state.kind != Frame::Kind::kRecord) {
-    return DataLossError(path +
-                         ": invalid contents; remove the file, and try again");
+    return DataLossError(
+        Format("{}: invalid contents; remove the file, and try again", path));
   }
   UnsyncedLog log = {.metadata = std::string(metadata.record.data)};
   ASSIGN_OR_RETURN(log.state, raft::DecodeHardState(state.record.data));
@@ -86,7 +87,7 @@ class Salvage {
     std::optional<uint32_t> crc;
     for (uint64_t at = 0; !superseded_;) {
       const Frame frame = NextFrame(bytes, at, &crc);
-      const auto place = [&] { return path + " offset " + std::to_string(at); };
+      const auto place = [&] { return Format("{} offset {}", path, at); };
       if (frame.kind == Frame::Kind::kRecord) {
         const Status added = Add(frame.record);
         if (!added.ok()) return added.WithContext(place());
@@ -95,8 +96,8 @@ class Salvage {
         stopped_at_ = place();
         return at > 0 && frame.kind == Frame::Kind::kNone;
       } else {
-        return DataLossError(place() +
-                             ": invalid record (all its sectors were written)");
+        return DataLossError(Format(
+            "{}: invalid record (all its sectors were written)", place()));
       }
     }
     return false;
@@ -107,10 +108,9 @@ class Salvage {
   StatusOr<std::optional<UnsyncedLog>> Finish() {
     if (superseded_) return std::optional<UnsyncedLog>();
     if (end() >= log_.state.commit) return std::optional(std::move(log_));
-    return DataLossError(stopped_at_ + ": the log ends at entry " +
-                         std::to_string(end().value()) + ", but entry " +
-                         std::to_string(log_.state.commit.value()) +
-                         " was synced");
+    return DataLossError(
+        Format("{}: the log ends at entry {}, but entry {} was synced",
+               stopped_at_, end(), log_.state.commit));
   }
 
  private:
@@ -129,8 +129,8 @@ class Salvage {
     superseded_ = entry.term > log_.state.term;
     if (superseded_ || entry.index <= applied_) return Status::Ok();
     if (entry.index != end() + 1) {
-      return DataLossError("entry " + std::to_string(entry.index.value()) +
-                           " follows entry " + std::to_string(end().value()));
+      return DataLossError(
+          Format("entry {} follows entry {}", entry.index, end()));
     }
     log_.entries.push_back(std::move(entry));
     return Status::Ok();
@@ -183,8 +183,8 @@ StatusOr<std::optional<UnsyncedLog>> ReadUnsyncedLog(
   size_t next = names.size();
   while (next > 0 && names[next - 1].first_index > applied + 1) --next;
   if (next == 0) {
-    return NotFoundError(directory + ": no log segment continues entry " +
-                         std::to_string(applied.value()))
+    return NotFoundError(Format("{}: no log segment continues entry {}",
+                                directory, applied))
         .WithReason(Reason::kLogSegmentMissing);
   }
   Salvage salvage(std::move(marker), applied);
@@ -206,13 +206,14 @@ Status ReplaceUnsyncedLog(Env* env, const std::string& directory,
                           const raft::ConfState& conf_state) {
   ASSIGN_OR_RETURN(const std::vector<SegmentName> old,
                    ListSegments(env, directory));
-  if (old.empty()) return NotFoundError(directory + ": no log found");
+  if (old.empty()) return NotFoundError(Format("{}: no log found", directory));
   // Readers start at the last segment that begins in time, so this one hides
   // the others as soon as it has its name. etcd needs it to begin at `applied`.
   const SegmentName name = {old.back().sequence + 1, applied};
   const std::string bytes = EncodeReplacement(log, applied, conf_state);
   if (bytes.size() > kMaxReplacementBytes) {
-    return ResourceExhaustedError(directory + ": too long for one segment");
+    return ResourceExhaustedError(
+        Format("{}: too long for one segment", directory));
   }
   // On a full disk, a spare segment makes the room.
   RETURN_IF_ERROR(SegmentPreparer::RemoveLeftovers(env, directory));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "base/shortage.h"
 #include "wal/format.h"
 #include "wal/reader.h"
@@ -32,10 +33,10 @@ Status CheckFree(Env* env, const std::string& directory) {
   if (!env->Exists(directory)) return Status::Ok();
   ASSIGN_OR_RETURN(const std::vector<std::string> files, env->List(directory));
   if (files.empty()) return Status::Ok();
-  return Status(Code::kAlreadyExists,
-                directory +
-                    ": cannot create a log: the directory already contains " +
-                    files[0]);
+  return Status(
+      Code::kAlreadyExists,
+      Format("{}: cannot create a log: the directory already contains {}",
+             directory, files[0]));
 }
 
 // Whether the segment follows the entry of `start`, and has the record of that
@@ -144,7 +145,8 @@ StatusOr<std::vector<WalSnapshot>> Wal::ReadSnapshots(
     Env* env, const std::string& directory, LogIndex from) {
   ASSIGN_OR_RETURN(std::vector<SegmentName> names,
                    wal::ListSegments(env, directory));
-  if (names.empty()) return NotFoundError(directory + ": no log found");
+  if (names.empty())
+    return NotFoundError(Format("{}: no log found", directory));
   if (from > LogIndex(0)) {
     ASSIGN_OR_RETURN(names, wal::SelectSegments(names, directory, from));
   } else {

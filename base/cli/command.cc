@@ -1,5 +1,7 @@
 #include "base/cli/command.h"
 
+#include "base/format.h"
+
 namespace strata::line {
 
 Command::Command(std::string usage, std::string about, std::string group)
@@ -11,7 +13,7 @@ Command::Command(std::string usage, std::string about, std::string group)
 std::string Command::path() const {
   if (parent_ == nullptr) return "";
   const std::string above = parent_->path();
-  return above.empty() ? name_ : above + " " + name_;
+  return above.empty() ? name_ : Format("{} {}", above, name_);
 }
 
 Command* Command::Find(std::string_view word) const {

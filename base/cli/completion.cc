@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/strings.h"
 
 namespace strata::line {
@@ -56,12 +57,12 @@ std::string ValueCases(const Command& root) {
       if (flag.words.empty()) {
         others += (others.empty() ? "" : "|") + typed;
       } else {
-        cases += "    " + typed + ") found=" + Quote(Join(flag.words, " ")) +
-                 "; return ;;\n";
+        cases += Format("    {}) found={}; return ;;\n", typed,
+                        Quote(Join(flag.words, " ")));
       }
     }
   });
-  return cases + "    " + others + ") return ;;\n";
+  return Format("{}    {}) return ;;\n", cases, others);
 }
 
 // The part that bash and zsh share. It gets the preceding words in `before` and
@@ -71,103 +72,76 @@ std::string ValueCases(const Command& root) {
 std::string WordsFunction(const Command& root) {
   std::string words;
   Walk(root, [&](const Command& command) {
-    words += "    " + Quote(command.path()) +
-             ")\n      names=" + Quote(Join(command.SubcommandNames(), " ")) +
-             "\n      flags=" + Quote(FlagNames(command)) + " ;;\n";
+    words += Format(
+        "    {})\n      names={}\n      flags={} ;;\n", Quote(command.path()),
+        Quote(Join(command.SubcommandNames(), " ")), Quote(FlagNames(command)));
   });
-  return "__" + root.name() +
-         "_words() {\n"
-         "  local place='' word='' next names flags\n"
-         "  for word in \"${before[@]}\"; do\n"
-         "    next=\"${place:+$place }$word\"\n"
-         "    case \"$next\" in\n"
-         "      " +
-         Join(Paths(root), "|") +
-         ") place=$next ;;\n"
-         "    esac\n"
-         "  done\n"
-         "  found=''\n"
-         "  case \"$word\" in\n" +
-         ValueCases(root) +
-         "  esac\n"
-         "  case \"$place\" in\n" +
-         words +
-         "  esac\n"
-         "  case \"$current\" in\n"
-         "    -*) found=$flags ;;\n"
-         "    *) found=$names ;;\n"
-         "  esac\n"
-         "}\n";
+  return Format(
+      "__{}_words() {{\n"
+      "  local place='' word='' next names flags\n"
+      "  for word in \"${{before[@]}}\"; do\n    next=\"${{place:+$place "
+      "}}$word\"\n    case \"$next\" in\n"
+      "      {}) place=$next ;;\n    esac\n  done\n  found=''\n  case "
+      "\"$word\" in\n{}  esac\n  case \"$place\" in\n{}  esac\n  case "
+      "\"$current\" in\n"
+      "    -*) found=$flags ;;\n"
+      "    *) found=$names ;;\n  esac\n}}\n",
+      root.name(), Join(Paths(root), "|"), ValueCases(root), words);
 }
 
 std::string BashCompletion(const Command& root) {
   const std::string& name = root.name();
-  return "# bash completion for " + name + "\n" + WordsFunction(root) + "_" +
-         name +
-         "() {\n"
-         "  local current=${COMP_WORDS[COMP_CWORD]} found\n"
-         "  local before=(\"${COMP_WORDS[@]:1:COMP_CWORD-1}\")\n"
-         "  # The = between a flag and its value is a word here.\n"
-         "  [ \"$current\" = = ] && current=''\n"
-         "  [ \"${COMP_WORDS[COMP_CWORD-1]}\" = = ] &&\n"
-         "    unset 'before[COMP_CWORD-2]'\n"
-         "  __" +
-         name +
-         "_words\n"
-         "  COMPREPLY=($(compgen -W \"$found\" -- \"$current\"))\n"
-         "}\n"
-         "complete -o default -F _" +
-         name + " " + name + "\n";
+  return Format(
+      "# bash completion for {}\n{}_{}() {{\n"
+      "  local current=${{COMP_WORDS[COMP_CWORD]}} found\n"
+      "  local before=(\"${{COMP_WORDS[@]:1:COMP_CWORD-1}}\")\n"
+      "  # The = between a flag and its value is a word here.\n  [ "
+      "\"$current\" = = ] && current=''\n  [ \"${{COMP_WORDS[COMP_CWORD-1]}}\" "
+      "= = ] &&\n"
+      "    unset 'before[COMP_CWORD-2]'\n"
+      "  __{}_words\n"
+      "  COMPREPLY=($(compgen -W \"$found\" -- \"$current\"))\n}}\n"
+      "complete -o default -F _{} {}\n",
+      name, WordsFunction(root), name, name, name, name);
 }
 
 std::string ZshCompletion(const Command& root) {
   const std::string& name = root.name();
-  return "#compdef " + name + "\n" + WordsFunction(root) + "_" + name +
-         "() {\n"
-         "  local current=${words[CURRENT]}\n"
-         "  local -a before=(\"${(@)words[2,CURRENT-1]}\")\n"
-         "  local found\n"
-         "  if [[ $current = --*=* ]]; then\n"
-         "    before+=(\"${current%%=*}\")\n"
-         "    current=${current#*=}\n"
-         "    compset -P 1 '*='\n"
-         "  fi\n"
-         "  __" +
-         name +
-         "_words\n"
-         "  if [ -n \"$found\" ]; then\n"
-         "    compadd -- ${=found}\n"
-         "  else\n"
-         "    _files\n"
-         "  fi\n"
-         "}\n"
-         "if [ \"$funcstack[1]\" = _" +
-         name + " ]; then _" + name + "; else compdef _" + name + " " + name +
-         "; fi\n";
+  return Format(
+      "#compdef {}\n{}_{}() {{\n"
+      "  local current=${{words[CURRENT]}}\n"
+      "  local -a before=(\"${{(@)words[2,CURRENT-1]}}\")\n"
+      "  local found\n"
+      "  if [[ $current = --*=* ]]; then\n"
+      "    before+=(\"${{current%%=*}}\")\n"
+      "    current=${{current#*=}}\n"
+      "    compset -P 1 '*='\n  fi\n"
+      "  __{}_words\n  if [ -n \"$found\" ]; then\n"
+      "    compadd -- ${{=found}}\n  else\n    _files\n  fi\n}}\nif [ "
+      "\"$funcstack[1]\" = _{} ]; then _{}; else compdef _{} {}; fi\n",
+      name, WordsFunction(root), name, name, name, name, name, name);
 }
 
 std::string FishCompletion(const Command& root) {
   const std::string& name = root.name();
   const std::string at = "__" + name + "_at";
-  std::string out = "# fish completion for " + name + "\nfunction " + at +
-                    " -d 'Whether this command is typed'\n"
-                    "    set -l place ''\n"
-                    "    for word in (commandline -opc)[2..-1]\n"
-                    "        set -l next (string trim -- \"$place $word\")\n"
-                    "        contains -- \"$next\" " +
-                    Join(Paths(root), " ") +
-                    "\n"
-                    "        and set place $next\n"
-                    "    end\n"
-                    "    test \"$place\" = \"$argv\"\n"
-                    "end\n";
+  std::string out = Format(
+      "# fish completion for {}\n"
+      "function {} -d 'Whether this command is typed'\n"
+      "    set -l place ''\n"
+      "    for word in (commandline -opc)[2..-1]\n"
+      "        set -l next (string trim -- \"$place $word\")\n"
+      "        contains -- \"$next\" {}\n"
+      "        and set place $next\n    end\n    test \"$place\" = "
+      "\"$argv\"\nend\n",
+      name, at, Join(Paths(root), " "));
   Walk(root, [&](const Command& command) {
     const std::string path = command.path();
     const std::string when =
         " -n " + Quote(at + (path.empty() ? "" : " " + path));
     for (const auto& below : command.commands()) {
-      out += "complete -c " + name + " -f" + when + " -a " + below->name() +
-             " -d " + Quote(below->about()) + "\n";
+      out += Format("complete -c {} -f{} -a {} -d {}\n", name, when,
+                    below->name(), Quote(below->about()));
     }
     // The root's flags come last, and are listed once, for all commands.
     const bool is_root = &command == &root;
@@ -176,11 +150,12 @@ std::string FishCompletion(const Command& root) {
     for (const Flag* each : flags) {
       const Flag& flag = *each;
       if (flag.hidden) continue;
-      out += "complete -c " + name + (is_root ? "" : when) + " -l " + flag.name;
+      out += Format("complete -c {}{} -l {}", name, is_root ? "" : when,
+                    flag.name);
       if (flag.letter != 0) out += std::string(" -s ") + flag.letter;
       if (!flag.words.empty()) out += " -x -a " + Quote(Join(flag.words, " "));
       if (flag.words.empty() && !flag.is_switch()) out += " -r";
-      out += " -d " + Quote(flag.help) + "\n";
+      out += Format(" -d {}\n", Quote(flag.help));
     }
   });
   return out;
@@ -189,9 +164,9 @@ std::string FishCompletion(const Command& root) {
 std::string PowerShellCompletion(const Command& root) {
   std::string table;
   Walk(root, [&table](const Command& command) {
-    table += "    " + Quote(command.path()) + " = " +
-             Quote(Join(command.SubcommandNames(), " ")) + ", " +
-             Quote(FlagNames(command)) + "\n";
+    table += Format("    {} = {}, {}\n", Quote(command.path()),
+                    Quote(Join(command.SubcommandNames(), " ")),
+                    Quote(FlagNames(command)));
   });
   return "Register-ArgumentCompleter -Native -CommandName " + root.name() +
          " -ScriptBlock {\n"
@@ -216,26 +191,26 @@ std::string PowerShellCompletion(const Command& root) {
 void AddCompletion(Command* root, const std::string& group) {
   Command* const completion = root->Add(
       "completion <shell>", "Prints a shell completion script", group);
-  completion->notes = "Example\n  " + root->name() +
-                      " completion bash > /etc/bash_completion.d/" +
-                      root->name();
+  completion->notes =
+      Format("Example\n  {} completion bash > /etc/bash_completion.d/{}",
+             root->name(), root->name());
   const auto add = [&](const std::string& shell, auto script,
                        const std::string& before, const std::string& after) {
-    Command* const command =
-        completion->Add(shell, "Prints the completion script for " + shell);
-    command->notes =
-        "Example\n  " + before + root->name() + " completion " + shell + after;
+    Command* const command = completion->Add(
+        shell, Format("Prints the completion script for {}", shell));
+    command->notes = Format("Example\n  {}{} completion {}{}", before,
+                            root->name(), shell, after);
     command->print = [root, script](const auto& /*arguments*/) {
       return script(*root);
     };
   };
   const std::string& name = root->name();
   add("bash", BashCompletion, "source <(",
-      ")\n\nor save it as /etc/bash_completion.d/" + name + ".");
+      Format(")\n\nor save it as /etc/bash_completion.d/{}.", name));
   add("zsh", ZshCompletion, "source <(",
-      ")\n\nor save it as _" + name + " in a directory of $fpath.");
+      Format(")\n\nor save it as _{} in a directory of $fpath.", name));
   add("fish", FishCompletion, "",
-      " > ~/.config/fish/completions/" + name + ".fish");
+      Format(" > ~/.config/fish/completions/{}.fish", name));
   add("powershell", PowerShellCompletion, "",
       " | Out-String | Invoke-Expression");
 }

@@ -6,6 +6,7 @@
 #include "base/byte_size.h"
 #include "base/cli/numbers.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 
@@ -35,7 +36,8 @@ Status Flag::SetAsPflag(const std::string& value) {
     const Status error = NumberError("ParseBool", value, false);
     return status.hint().empty()
                ? error
-               : error.WithMessage(error.message() + "; " + status.hint());
+               : error.WithMessage(
+                     Format("{}; {}", error.message(), status.hint()));
   }
   if (kind == Kind::kNumber) {
     return NumberError(is_unsigned ? "ParseUint" : "ParseInt", value,
@@ -43,10 +45,10 @@ Status Flag::SetAsPflag(const std::string& value) {
   }
   if (kind != Kind::kDuration) return status;
   RETURN_IF_ERROR(RefuseCapitalM(value));
-  return InvalidArgumentError(ParseDuration(value + "s").ok()
-                                  ? "time: missing unit in duration " +
-                                        Quoted(value)
-                                  : "time: invalid duration " + Quoted(value));
+  return InvalidArgumentError(
+      ParseDuration(value + "s").ok()
+          ? Format("time: missing unit in duration {}", Quoted(value))
+          : Format("time: invalid duration {}", Quoted(value)));
 }
 
 std::string Flag::Normalized(const std::string& value) const {
@@ -105,7 +107,7 @@ Flag* Flags::AddChoice(const std::string& name, std::string* target,
       return Status::Ok();
     }
     *target = value;
-    return InvalidArgumentError("expected one of " + Join(words, ","));
+    return InvalidArgumentError(Format("expected one of {}", Join(words, ",")));
   };
   return flag;
 }

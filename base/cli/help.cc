@@ -6,6 +6,7 @@
 
 #include "base/cli/parse.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/strings.h"
 
 namespace strata::line {
@@ -65,7 +66,7 @@ std::string SummaryOf(const Command& command) {
   constexpr size_t kSummaryColumns = 64;
   if (command.commands().empty()) return command.about();
   const std::string names = Join(command.SubcommandNames(), ", ");
-  const std::string both = command.about() + ": " + names;
+  const std::string both = Format("{}: {}", command.about(), names);
   return both.size() <= kSummaryColumns ? both : names;
 }
 
@@ -113,7 +114,7 @@ std::string FullName(const Command& command) {
   const Command* root = &command;
   while (root->parent() != nullptr) root = root->parent();
   const std::string path = command.path();
-  return path.empty() ? root->name() : root->name() + " " + path;
+  return path.empty() ? root->name() : Format("{} {}", root->name(), path);
 }
 
 std::string FlagsHelp(const Command& command) {
@@ -123,11 +124,11 @@ std::string FlagsHelp(const Command& command) {
     for (const Flag& flag : at->flags.all()) {
       if (flag.hidden) continue;
       std::string left = "--" + flag.name;
-      if (flag.letter != 0) left = std::string("-") + flag.letter + ", " + left;
+      if (flag.letter != 0) left = Format("-{}, {}", flag.letter, left);
       left += kKindNames[static_cast<int>(flag.kind)];
       std::string right = flag.help + (flag.required ? " (required)" : "");
       if (!IsZero(flag)) {
-        right += " (default " + flag.shown_default + ")";
+        right += Format(" (default {})", flag.shown_default);
       }
       sections.Add(flag.group, std::move(left), std::move(right));
     }
@@ -138,21 +139,21 @@ std::string FlagsHelp(const Command& command) {
 std::string Help(const Command& command) {
   const bool root = command.parent() == nullptr;
   std::string usage = command.usage();
-  if (!root) usage = FullName(*command.parent()) + " " + usage;
+  if (!root) usage = Format("{} {}", FullName(*command.parent()), usage);
   Sections sections;
   for (const Flag& positional : command.positionals.all()) {
     const std::string& name = positional.name;
-    usage += positional.required ? " " + name : " [" + name + "]";
+    usage += positional.required ? " " + name : Format(" [{}]", name);
     sections.Add("Arguments", name, positional.help);
   }
   for (const auto& below : command.commands()) {
     sections.Add(root ? below->group() : "Commands", below->name(),
                  SummaryOf(*below));
   }
-  return Wrapped(command.about(), 0) + "\n\nUsage: " + usage + "\n" +
-         sections.Text() +
-         (ListsFlagsApart(command) ? "" : FlagsHelp(command)) +
-         (command.notes.empty() ? "" : "\n" + command.notes + "\n");
+  return Format("{}\n\nUsage: {}\n{}{}{}", Wrapped(command.about(), 0), usage,
+                sections.Text(),
+                ListsFlagsApart(command) ? "" : FlagsHelp(command),
+                command.notes.empty() ? "" : "\n" + command.notes + "\n");
 }
 
 void AddHelp(Command* root, const std::string& group) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/text.h"
 
 namespace strata::line {
@@ -99,8 +100,8 @@ StatusOr<uint64_t> ParseUint(const std::string& text, int base) {
 Status NumberError(const std::string& function, const std::string& text,
                    bool out_of_range) {
   return InvalidArgumentError(
-      "strconv." + function + ": parsing " + Quoted(text) + ": " +
-      (out_of_range ? "value out of range" : "invalid syntax"));
+      Format("strconv.{}: parsing {}: {}", function, Quoted(text),
+             out_of_range ? "value out of range" : "invalid syntax"));
 }
 
 Status RangeError() {

@@ -10,6 +10,7 @@
 #include "base/cli/numbers.h"
 #include "base/cli/password.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/text.h"
 
 namespace strata::line {
@@ -63,7 +64,7 @@ Names CommandsWithFlag(const Command& group, const std::string& name) {
   for (const auto& command : group.commands()) {
     const Flag* const flag = command->flags.Find(name);
     if (flag != nullptr && !flag->hidden)
-      found.push_back(command->path() + " --" + name);
+      found.push_back(Format("{} --{}", command->path(), name));
   }
   return found;
 }
@@ -73,7 +74,7 @@ Names CommandsWithFlag(const Command& group, const std::string& name) {
 std::string Suggestions(const Names& meant, const std::string& dashes = "") {
   std::string lines;
   for (const std::string& name : meant) lines += "\t" + dashes + name + "\n";
-  return lines.empty() ? "" : "\n\nDid you mean this?\n" + lines;
+  return lines.empty() ? "" : Format("\n\nDid you mean this?\n{}", lines);
 }
 
 // Translates a value from `dialect` to pflag's notation.
@@ -164,12 +165,13 @@ class Parser {
     for (const auto& below : group.commands()) {
       const Names nested = below->SubcommandNames();
       if (std::ranges::count(nested, lower) > 0)
-        meant.push_back(below->name() + " " + lower);
+        meant.push_back(Format("{} {}", below->name(), lower));
     }
     if (meant.empty() || std::ranges::count(names, lower) > 0)
       meant = SimilarNames(lower, names);
-    return InvalidArgumentError("unknown command " + Quoted(word) + " for " +
-                                Quoted(FullName(group)) + Suggestions(meant));
+    return InvalidArgumentError(Format("unknown command {} for {}{}",
+                                       Quoted(word), Quoted(FullName(group)),
+                                       Suggestions(meant)));
   }
 
   std::string FlagSuggestions(const std::string& name) const {
@@ -216,19 +218,19 @@ class Parser {
   // `text` follows "--".
   Status TakeName(const std::string& text) {
     if (text[0] == '-' || text[0] == '=') {
-      return InvalidArgumentError("bad flag syntax: --" + text);
+      return InvalidArgumentError(Format("bad flag syntax: --{}", text));
     }
     const size_t equals = text.find('=');
     const std::string name = text.substr(0, equals);
     Flag* const flag = Find(name);
     if (flag == nullptr) {
-      return InvalidArgumentError("unknown flag: --" + name +
-                                  FlagSuggestions(name));
+      return InvalidArgumentError(
+          Format("unknown flag: --{}{}", name, FlagSuggestions(name)));
     }
     if (equals != std::string::npos) return Set(flag, text.substr(equals + 1));
     if (flag->is_switch()) return Set(flag, "true");
     if (next_ == words_.size()) {
-      return InvalidArgumentError("flag needs an argument: --" + name);
+      return InvalidArgumentError(Format("flag needs an argument: --{}", name));
     }
     return Set(flag, words_[next_++]);
   }
@@ -238,12 +240,11 @@ class Parser {
     for (size_t i = 0; i < text.size(); ++i) {
       const std::string rest = text.substr(i + 1);
       Flag* const flag = Find(text[i]);
-      const std::string where =
-          std::string("'") + text[i] + "' in -" + text.substr(i);
+      const std::string where = Format("'{}' in -{}", text[i], text.substr(i));
       if (flag == nullptr) {
         return InvalidArgumentError(
-            "unknown shorthand flag: " + where +
-            FlagSuggestions(text.substr(0, text.find('='))));
+            Format("unknown shorthand flag: {}{}", where,
+                   FlagSuggestions(text.substr(0, text.find('=')))));
       }
       if (rest.starts_with('=')) return SetByLetter(flag, rest.substr(1));
       if (flag->is_switch()) {
@@ -252,7 +253,7 @@ class Parser {
       }
       if (!rest.empty()) return SetByLetter(flag, rest);
       if (next_ < words_.size()) return SetByLetter(flag, words_[next_++]);
-      return InvalidArgumentError("flag needs an argument: " + where);
+      return InvalidArgumentError(Format("flag needs an argument: {}", where));
     }
     return Status::Ok();
   }
@@ -284,14 +285,14 @@ class Parser {
 
   Status Set(Flag* flag, const std::string& value) const {
     const std::string letter =
-        flag->letter == 0 ? "" : std::string("-") + flag->letter + ", ";
-    return Set(flag, value, "\"" + letter + "--" + flag->name + "\" flag");
+        flag->letter == 0 ? "" : Format("-{}, ", flag->letter);
+    return Set(flag, value, Format("\"{}--{}\" flag", letter, flag->name));
   }
 
   Status Set(Flag* flag, const std::string& value,
              const std::string& what) const {
     return flag->SetAsPflag(Respelled(dialect(), *flag, value))
-        .WithContext("invalid argument " + Quoted(value) + " for " + what);
+        .WithContext(Format("invalid argument {} for {}", Quoted(value), what));
   }
 
   // A positional such as "NAME..." takes the words that the others leave.
@@ -308,7 +309,8 @@ class Parser {
         RETURN_IF_ERROR(Set(&positional, words[at], positional.name));
     }
     if (positionals.empty() || at == words.size()) return Status::Ok();
-    return InvalidArgumentError("unexpected argument " + Quoted(words[at]));
+    return InvalidArgumentError(
+        Format("unexpected argument {}", Quoted(words[at])));
   }
 
   std::vector<std::string> words_;
@@ -320,7 +322,7 @@ class Parser {
 Status CheckRequired(const Command& command) {
   for (const Flag& positional : command.positionals.all()) {
     if (!positional.required || positional.given) continue;
-    return InvalidArgumentError("missing argument " + positional.name);
+    return InvalidArgumentError(Format("missing argument {}", positional.name));
   }
   std::string missing;
   for (const Flag* flag : command.AllFlags()) {
@@ -328,7 +330,7 @@ Status CheckRequired(const Command& command) {
     missing += (missing.empty() ? "" : ", ") + Quoted(flag->name);
   }
   if (missing.empty()) return Status::Ok();
-  return InvalidArgumentError("required flag(s) " + missing + " not set");
+  return InvalidArgumentError(Format("required flag(s) {} not set", missing));
 }
 
 }  // namespace
@@ -345,8 +347,8 @@ std::optional<Status> HandleUsage(const ParsedLine& line, std::ostream* out) {
   }
   const Status status = line.status.ok() ? CheckRequired(command) : line.status;
   if (!status.ok()) {
-    return InvalidArgumentError(status.message() + "\nRun '" +
-                                FullName(command) + " --help' for usage.");
+    return InvalidArgumentError(Format("{}\nRun '{} --help' for usage.",
+                                       status.message(), FullName(command)));
   }
   if (!command.print) return std::nullopt;
   const StatusOr<std::string> text = command.print(line.arguments);

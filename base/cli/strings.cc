@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 
 namespace strata::text {
@@ -75,7 +76,7 @@ std::string Nearest(std::string_view name,
 std::string DidYouMean(std::string_view name,
                        const std::vector<std::string>& names) {
   const std::string nearest = Nearest(name, names);
-  return nearest.empty() ? "" : "; did you mean " + nearest + "?";
+  return nearest.empty() ? "" : Format("; did you mean {}?", nearest);
 }
 
 std::optional<bool> YamlBoolean(std::string_view scalar) {

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/format.h"
 #include "base/strings.h"
 
 namespace strata::text {
@@ -17,7 +18,7 @@ std::vector<std::string> ParseList(std::string_view text);
 std::string HumanBytes(uint64_t bytes);
 // "1 key", "2 keys"
 inline std::string Counted(size_t count, const std::string& noun) {
-  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+  return Format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
 std::string Upper(std::string text);  // ASCII only

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "base/status.h"
 
 namespace strata::line {
@@ -16,8 +17,8 @@ inline StatusOr<std::string> ChooseTempDir(
     directory = variables.at("TMPDIR");
   if (directory.empty()) directory = "/tmp";
   if (env->Exists(directory)) return directory;
-  return NotFoundError("the directory " + directory +
-                       " does not exist; pass --temp-dir");
+  return NotFoundError(
+      Format("the directory {} does not exist; pass --temp-dir", directory));
 }
 
 }  // namespace strata::line

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/descriptors.h"
 #include "base/host/memory_reserve.h"
 #include "base/host/threads.h"
@@ -103,7 +104,7 @@ Status FaultDomain::CallbackError() {
     try {
       throw;
     } catch (const std::exception& exception) {
-      return {Code::kUnknown, std::string(kThrew) + ": " + exception.what()};
+      return {Code::kUnknown, Format("{}: {}", kThrew, exception.what())};
     } catch (...) {
       return {Code::kUnknown, kThrew};
     }

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/thread_clock.h"
 #include "base/loop/combining_loop.h"
 
@@ -80,10 +81,9 @@ void StallWatch::Look() {
     const Thread& thread = watched.thread;
     if (thread.harm == Harm::kNone || watched.idle < thread.patience) continue;
     stuck = stuck || thread.harm == Harm::kNow;
-    stalled += (stalled.empty() ? "the thread '" : "; the thread '") +
-               thread.name + "', which " + thread.job +
-               ", has made no progress for " +
-               std::to_string(WholeSeconds(watched.idle)) + " s";
+    stalled += Format("{}{}', which {}, has made no progress for {} s",
+                      stalled.empty() ? "the thread '" : "; the thread '",
+                      thread.name, thread.job, WholeSeconds(watched.idle));
   }
   {
     const MutexLock lock(&mutex_);

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/format.h"
 #include "base/posix/posix_file.h"
 
 namespace strata {
@@ -78,9 +79,9 @@ Status FileWatch::Check() {
     const char* const fate = FateOf(env_, path, inode);
     if (fate == nullptr) continue;
     loss_ = AsWriteError(DataLossError(
-        path + " was " + fate +
-        " while it was in use, so later writes would be lost; stop a program "
-        "before you delete, move or replace its files"));
+        Format("{} was {} while it was in use, so later writes would be lost; "
+               "stop a program before you delete, move or replace its files",
+               path, fate)));
   }
   return loss_;
 }

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/format.h"
 #include "base/posix/environment.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -57,9 +58,10 @@ Status CheckLocalZone() {
       IsZoneFile(zone.starts_with('/') ? zone : folder + "/" + zone)) {
     return Status::Ok();
   }
-  return InvalidArgumentError("cannot load the time zone " + QuotedShort(zone) +
-                              "; correct TZ, install tzdata, or give the time "
-                              "an offset such as +01:00");
+  return InvalidArgumentError(
+      Format("cannot load the time zone {}; correct TZ, install tzdata, or "
+             "give the time an offset such as +01:00",
+             QuotedShort(zone)));
 }
 
 }  // namespace strata

@@ -11,6 +11,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/threads.h"
 #include "base/mutex.h"
 
@@ -150,8 +151,7 @@ void LogQueue::AwaitLineInFlight() {
 void LogQueue::RestartInChild() { new (&state_->backlog) Backlog; }
 
 std::string DroppedLinesText(uint64_t count) {
-  return "dropped " + std::to_string(count) +
-         " log lines, because the logger is too slow";
+  return Format("dropped {} log lines, because the logger is too slow", count);
 }
 
 void WriteToDescriptor(int descriptor, std::string_view text) {

@@ -13,6 +13,7 @@
 #include <mutex>
 
 #include "base/check.h"
+#include "base/format.h"
 
 namespace strata {
 
@@ -143,7 +144,7 @@ std::string FaultMessage(const std::string& path) {
     if (c == '"' || c == '\\') text += '\\';
     text += static_cast<unsigned char>(c) < ' ' ? '?' : c;
   }
-  return text + " offset ";
+  return Format("{} offset ", text);
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/host/descriptors.h"
 #include "base/mutex.h"
 #include "base/posix/posix_file.h"
@@ -59,7 +60,8 @@ class MemoryEnv final : public Env {
   Status Rename(const std::string& from, const std::string& to) override;
   Status Remove(const std::string& path) override {
     const MutexLock lock(&mutex_);
-    if (entries_.erase(path) == 0) return ErrnoError("remove " + path, ENOENT);
+    if (entries_.erase(path) == 0)
+      return ErrnoError(Format("remove {}", path), ENOENT);
     return Status::Ok();
   }
   Status RemoveAll(const std::string& path) override {
@@ -86,23 +88,26 @@ StatusOr<std::unique_ptr<File>> MemoryEnv::Open(const std::string& path,
   auto entry = entries_.find(path);
   if (entry == entries_.end()) {
     if (mode == OpenMode::kReadOnly || mode == OpenMode::kReadWrite) {
-      return ErrnoError("open " + path, ENOENT);
+      return ErrnoError(Format("open {}", path), ENOENT);
     }
     const int descriptor =
         NewDescriptor([] { return memfd_create("strata", MFD_CLOEXEC); });
-    if (descriptor < 0) return ErrnoError("memfd_create " + path, errno);
+    if (descriptor < 0)
+      return ErrnoError(Format("memfd_create {}", path), errno);
     entry = entries_.emplace(path, NewPosixFile(path, descriptor)).first;
   } else if (mode == OpenMode::kCreateNew) {
-    return ErrnoError("open " + path, EEXIST);
+    return ErrnoError(Format("open {}", path), EEXIST);
   }
-  if (entry->second == nullptr) return ErrnoError("open " + path, EISDIR);
+  if (entry->second == nullptr)
+    return ErrnoError(Format("open {}", path), EISDIR);
   return std::unique_ptr<File>(
       std::make_unique<MemoryFile>(path, entry->second));
 }
 
 StatusOr<std::vector<std::string>> MemoryEnv::List(const std::string& path) {
   const MutexLock lock(&mutex_);
-  if (!entries_.contains(path)) return ErrnoError("list " + path, ENOENT);
+  if (!entries_.contains(path))
+    return ErrnoError(Format("list {}", path), ENOENT);
   std::vector<std::string> names;
   for (const auto& [other, content] : entries_) {
     if (other != path && DirName(other) == path) {
@@ -121,7 +126,8 @@ Status MemoryEnv::MakeDirs(const std::string& path) {
 
 Status MemoryEnv::Rename(const std::string& from, const std::string& to) {
   const MutexLock lock(&mutex_);
-  if (!entries_.contains(from)) return ErrnoError("rename " + from, ENOENT);
+  if (!entries_.contains(from))
+    return ErrnoError(Format("rename {}", from), ENOENT);
   for (auto& [path, content] : Extract(from)) {
     entries_[to + path.substr(from.size())] = std::move(content);
   }

@@ -11,6 +11,7 @@
 #include <functional>
 #include <tuple>
 
+#include "base/format.h"
 #include "base/host/descriptors.h"
 #include "base/posix/posix_env.h"
 
@@ -70,9 +71,10 @@ void InheritOwner(int directory, const char* name) {
 std::string RootOwnerNote(const Env* env, const std::string& path,
                           const std::string& other_path) {
   if (!IsPosixEnv(env) || geteuid() != 0) return "";
-  return "note: only root can open what was restored; to let another user "
-         "open it, run `chown -R USER: " +
-         path + (other_path.empty() ? "" : " " + other_path) + "`\n";
+  return Format(
+      "note: only root can open what was restored; to let another user open "
+      "it, run `chown -R USER: {}{}`\n",
+      path, other_path.empty() ? "" : " " + other_path);
 }
 
 }  // namespace strata

@@ -7,6 +7,7 @@
 #include <map>
 #include <utility>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "base/posix/posix_env.h"
 
@@ -15,12 +16,12 @@ namespace {
 
 StatusOr<std::string> ReadPipe(const std::string& path, uint64_t max_bytes) {
   std::ifstream pipe(path, std::ios::binary);
-  if (!pipe) return ErrnoError("open " + path, errno);
+  if (!pipe) return ErrnoError(Format("open {}", path), errno);
   std::string content;
   for (char byte = 0; pipe.get(byte); content += byte) {
     if (content.size() < max_bytes) continue;
-    return InvalidArgumentError(path + ": is larger than " +
-                                std::to_string(max_bytes) + " bytes");
+    return InvalidArgumentError(
+        Format("{}: is larger than {} bytes", path, max_bytes));
   }
   return content;
 }

@@ -18,6 +18,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/descriptors.h"
 #include "base/host/fault_domain.h"
 #include "base/posix/owner.h"
@@ -130,7 +131,7 @@ Status PosixEnv::PinIfExists() {
   if (!IsDirectory(at)) return Status::Ok();
   int opened = OpenAt(at, O_RDONLY);
   if (opened < 0 && errno == EACCES) opened = OpenAt(at, O_PATH);
-  if (opened < 0) return ErrnoError("open " + *root_, errno);
+  if (opened < 0) return ErrnoError(Format("open {}", *root_), errno);
   int missing = kMissing;
   if (!descriptor_.compare_exchange_strong(missing, opened)) close(opened);
   return Status::Ok();
@@ -180,7 +181,7 @@ Status PosixEnv::Unshare(const std::string& path, Location at) {
   struct stat info;
   if (!HasOtherLinks(at, &info)) return Status::Ok();
   const int descriptor = OpenFile(at, O_RDWR);
-  if (descriptor < 0) return ErrnoError("open " + path, errno);
+  if (descriptor < 0) return ErrnoError(Format("open {}", path), errno);
   const std::unique_ptr<File> shared = NewPosixFile(path, descriptor);
   RETURN_IF_ERROR(shared->LockAllowingReaders());
   // Another process may have replaced it before that lock was taken.
@@ -189,7 +190,7 @@ Status PosixEnv::Unshare(const std::string& path, Location at) {
   if (Exists(temporary)) RETURN_IF_ERROR(Remove(temporary));
   ASSIGN_OR_RETURN(const Location temporary_at, Locate(temporary));
   const int copy = OpenFile(temporary_at, OpenFlags(OpenMode::kCreateNew));
-  if (copy < 0) return ErrnoError("open " + temporary, errno);
+  if (copy < 0) return ErrnoError(Format("open {}", temporary), errno);
   Status status = CopyFile(*shared, info, NewPosixFile(temporary, copy).get());
   if (status.ok()) status = Rename(temporary, path);
   if (status.ok()) return SyncDir(DirName(path));
@@ -201,12 +202,12 @@ StatusOr<std::unique_ptr<File>> PosixEnv::Open(const std::string& path,
                                                OpenMode mode) {
   ASSIGN_OR_RETURN(const Location at, Locate(path));
   if (mode == OpenMode::kReadOnly && IsDirectory(at)) {
-    return ErrnoError("open " + path, EISDIR);
+    return ErrnoError(Format("open {}", path), EISDIR);
   }
   if (mode == OpenMode::kReadWrite || mode == OpenMode::kCreate) {
     if (const Status status = Unshare(path, at); !status.ok()) {
-      return status.WithContext(
-          path + " has other hard links, and cannot be replaced by a copy");
+      return status.WithContext(Format(
+          "{} has other hard links, and cannot be replaced by a copy", path));
     }
   }
   const int flags = OpenFlags(mode);
@@ -222,7 +223,7 @@ StatusOr<std::unique_ptr<File>> PosixEnv::Open(const std::string& path,
   }
   // This fails only on a file system without modes.
   if (created && sets_mode) fchmod(descriptor, modes_.load().file);
-  if (descriptor < 0) return ErrnoError("open " + path, errno);
+  if (descriptor < 0) return ErrnoError(Format("open {}", path), errno);
   try {
     if (created && sets_owner) InheritOwner(at.directory, at.name);
     return NewPosixFile(path, descriptor, shares_whole_);
@@ -243,11 +244,11 @@ bool PosixEnv::Exists(const std::string& path) {
 StatusOr<std::vector<std::string>> PosixEnv::List(const std::string& path) {
   ASSIGN_OR_RETURN(const Location at, Locate(path));
   const int descriptor = OpenAt(at, O_RDONLY | O_DIRECTORY);
-  if (descriptor < 0) return ErrnoError("list " + path, errno);
+  if (descriptor < 0) return ErrnoError(Format("list {}", path), errno);
   std::unique_ptr<DIR, int (*)(DIR*)> dir(fdopendir(descriptor), closedir);
   if (dir == nullptr) {
     close(descriptor);
-    return ErrnoError("list " + path, ENOMEM);
+    return ErrnoError(Format("list {}", path), ENOMEM);
   }
   std::vector<std::string> names;
   errno = 0;
@@ -256,7 +257,7 @@ StatusOr<std::vector<std::string>> PosixEnv::List(const std::string& path) {
     if (name != "." && name != "..") names.emplace_back(name);
     errno = 0;
   }
-  if (errno != 0) return ErrnoError("list " + path, errno);
+  if (errno != 0) return ErrnoError(Format("list {}", path), errno);
   std::sort(names.begin(), names.end());
   return names;
 }
@@ -274,7 +275,7 @@ Status PosixEnv::MakeDirs(const std::string& path) {
     // Another process may have been faster; its directory will do.
     const int error = errno;
     if (!IsDirectory(at))
-      return AsWriteError(ErrnoError("mkdir " + path, error));
+      return AsWriteError(ErrnoError(Format("mkdir {}", path), error));
   } else {
     if (modes_.load().directory != FileModes().directory &&
         fstatat(at.directory, at.name, &info, 0) == 0) {
@@ -300,7 +301,7 @@ Status PosixEnv::Rename(const std::string& from, const std::string& to) {
       0) {
     return Status::Ok();
   }
-  return AsWriteError(ErrnoError("rename " + from + " to " + to, errno));
+  return AsWriteError(ErrnoError(Format("rename {} to {}", from, to), errno));
 }
 
 Status PosixEnv::Remove(const std::string& path) {
@@ -311,14 +312,15 @@ Status PosixEnv::Remove(const std::string& path) {
       (errno == EISDIR && unlinkat(at.directory, at.name, AT_REMOVEDIR) == 0)) {
     return Status::Ok();
   }
-  return AsWriteError(ErrnoError("remove " + path, errno));
+  return AsWriteError(ErrnoError(Format("remove {}", path), errno));
 }
 
 Status PosixEnv::RemoveAll(const std::string& path) {
   ASSIGN_OR_RETURN(const Location at, Locate(path));
   struct stat info;
   if (fstatat(at.directory, at.name, &info, AT_SYMLINK_NOFOLLOW) != 0) {
-    return errno == ENOENT ? Status::Ok() : ErrnoError("remove " + path, errno);
+    return errno == ENOENT ? Status::Ok()
+                           : ErrnoError(Format("remove {}", path), errno);
   }
   if (S_ISDIR(info.st_mode)) {
     ASSIGN_OR_RETURN(const std::vector<std::string> names, List(path));
@@ -346,14 +348,14 @@ Status PosixEnv::SyncDir(const std::string& path) {
     // syncfs is slow, but a failed SyncDir would stop the store.
     const bool synced = (error == EMFILE || error == ENFILE) &&
                         IsOnRootDevice(at) && syncfs(descriptor_) == 0;
-    return synced ? Status::Ok() : ErrnoError("open " + path, error);
+    return synced ? Status::Ok() : ErrnoError(Format("open {}", path), error);
   }
   do {
     error = fsync(descriptor) == 0 ? 0 : errno;
   } while (error == EINTR);
   close(descriptor);
   return error == 0 ? Status::Ok()
-                    : AsWriteError(ErrnoError("sync " + path, error));
+                    : AsWriteError(ErrnoError(Format("sync {}", path), error));
 }
 
 StatusOr<uint64_t> PosixEnv::FreeBytes(const std::string& path) {
@@ -363,7 +365,7 @@ StatusOr<uint64_t> PosixEnv::FreeBytes(const std::string& path) {
   const bool at_root = at.directory != AT_FDCWD && IsOnRootDevice(at);
   if ((at_root ? fstatvfs(descriptor_, &info) : statvfs(path.c_str(), &info)) !=
       0) {
-    return ErrnoError("statvfs " + path, errno);
+    return ErrnoError(Format("statvfs {}", path), errno);
   }
   // A file system without a size, such as ramfs, reports no blocks at all.
   if (info.f_blocks == 0) return Env::FreeBytes(path);
@@ -377,7 +379,7 @@ StatusOr<std::string> AbsolutePath(const Env* env, const std::string& path) {
   const std::unique_ptr<char, void (*)(void*)> current(getcwd(nullptr, 0),
                                                        std::free);
   if (current == nullptr) {
-    return ErrnoError("find the working directory for " + path, errno);
+    return ErrnoError(Format("find the working directory for {}", path), errno);
   }
   return JoinPath(current.get(), path);
 }

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/host/descriptors.h"
 #include "base/host/fault_domain.h"
 #include "base/posix/madvise.h"
@@ -58,9 +59,8 @@ class PosixMapping : public Mapping {
     if (end < size_) munlock(data_ + end, size_ - end);
     if (end == 0 || mlock2(data_, end, MLOCK_ONFAULT) == 0) return Status::Ok();
     const int error = errno;
-    Status failure = ErrnoError(
-        "lock " + std::to_string(end) + " bytes of " + path_ + " in memory",
-        error);
+    Status failure =
+        ErrnoError(Format("lock {} bytes of {} in memory", end, path_), error);
     if (error != ENOMEM && error != EPERM && error != EAGAIN) return failure;
     return ShortageError(failure.message())
         .WithHint(
@@ -81,7 +81,7 @@ Status Populate(const std::string& path, char* data, size_t size) {
   if (size == 0 || madvise(data, size, MADV_POPULATE_READ) == 0) {
     return Status::Ok();
   }
-  if (errno != EINVAL) return ErrnoError("populate " + path, errno);
+  if (errno != EINVAL) return ErrnoError(Format("populate {}", path), errno);
   const auto page = static_cast<size_t>(sysconf(_SC_PAGESIZE));
   for (size_t i = 0; i < size; i += page) {
     static_cast<void>(*static_cast<volatile char*>(data + i));
@@ -140,11 +140,10 @@ class PosixFile final : public File {
 
  private:
   std::string What(const char* operation, uint64_t offset) const {
-    return std::string(operation) + " " + path_ + " offset " +
-           std::to_string(offset);
+    return Format("{} {} offset {}", operation, path_, offset);
   }
   std::string What(const char* operation) const {
-    return std::string(operation) + " " + path_;
+    return Format("{} {}", operation, path_);
   }
   Status AppendZeros(uint64_t size);
   Status OwnLock(Status locked) {
@@ -166,7 +165,8 @@ Status PosixFile::ReadAt(uint64_t offset, size_t size, char* out) const {
     if (n < 0 && errno == EINTR) continue;
     if (n < 0) return ErrnoError(What("read", offset + done), errno);
     if (n == 0) {
-      return OutOfRangeError(What("read", offset + done) + ": end of file");
+      return OutOfRangeError(
+          Format("{}: end of file", What("read", offset + done)));
     }
     done += static_cast<size_t>(n);
   }
@@ -253,7 +253,7 @@ bool PosixFile::IsLastReference() const {
 StatusOr<std::unique_ptr<Mapping>> PosixFile::Map(size_t size,
                                                   const MapOptions& options) {
   if (size == 0)
-    return InvalidArgumentError(What("map") + ": the size is zero");
+    return InvalidArgumentError(Format("{}: the size is zero", What("map")));
   void* memory = MapFile(descriptor_, size, PROT_READ, 0);
   if (memory == MAP_FAILED) return ErrnoError(What("map", size), errno);
   auto* data = static_cast<char*>(memory);

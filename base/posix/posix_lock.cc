@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/host/descriptors.h"
 
 namespace strata {
@@ -85,13 +86,13 @@ Status HeldError(int descriptor, const std::string& path) {
     if (!holder) holder = FindHolder(InodeInLocks(file));
   }
   if (!holder)
-    return UnavailableError("lock " + path + ": held by another")
+    return UnavailableError(Format("lock {}: held by another", path))
         .WithReason(Reason::kLockHeld);
   std::string name;
   std::ifstream comm("/proc/" + *holder + "/comm");
   std::getline(comm, name);
-  return UnavailableError("lock " + path + ": held by process " + *holder +
-                          " (" + name + ")")
+  return UnavailableError(
+             Format("lock {}: held by process {} ({})", path, *holder, name))
       .WithReason(Reason::kLockHeld);
 }
 
@@ -126,7 +127,7 @@ Status LockResult(int error, int descriptor, const std::string& path) {
   if (error == EWOULDBLOCK || error == EACCES) {
     return HeldError(descriptor, path);
   }
-  return ErrnoError("lock " + path, error);
+  return ErrnoError(Format("lock {}", path), error);
 }
 
 Status LockFirstBytes(int descriptor, const std::string& path, off_t length,
@@ -160,8 +161,8 @@ Status LockDescriptorAllowingReaders(int descriptor, const std::string& path,
 Status AddDescriptorMark(int descriptor, const std::string& path,
                          uint64_t mark) {
   if (mark >= kMarkLimit) {
-    return InvalidArgumentError("lock " + path + ": read mark " +
-                                std::to_string(mark) + " is too large");
+    return InvalidArgumentError(
+        Format("lock {}: read mark {} is too large", path, mark));
   }
   const off_t byte = kFirstMarkByte + 2 * static_cast<off_t>(mark);
   return LockResult(
@@ -180,7 +181,7 @@ StatusOr<std::vector<uint64_t>> ListDescriptorMarks(int descriptor,
     if (begin >= end) continue;
     struct flock found = ByteRange(/*writable=*/true, begin, end - begin);
     if (fcntl(descriptor, F_OFD_GETLK, &found) != 0) {
-      return ErrnoError("list the locks of " + path, errno);
+      return ErrnoError(Format("list the locks of {}", path), errno);
     }
     if (found.l_type == F_UNLCK) continue;
     if (found.l_len == 1) {
@@ -199,7 +200,7 @@ StatusOr<std::vector<uint64_t>> ListDescriptorMarks(int descriptor,
 StatusOr<bool> DescriptorHasWriter(int descriptor, const std::string& path) {
   struct flock found = ByteRange(/*writable=*/false, 0, 1);
   if (fcntl(descriptor, F_OFD_GETLK, &found) != 0) {
-    return ErrnoError("list the locks of " + path, errno);
+    return ErrnoError(Format("list the locks of {}", path), errno);
   }
   return found.l_type != F_UNLCK;
 }

@@ -11,6 +11,7 @@
 
 #include <cerrno>
 
+#include "base/format.h"
 #include "base/host/descriptors.h"
 #include "base/posix/posix_file.h"
 #include "base/posix/posix_lock.h"
@@ -56,7 +57,7 @@ StatusOr<std::unique_ptr<SharedFile>> SharedFile::Open(DirectoryEnv* env,
                                                        const std::string& path,
                                                        OpenMode mode) {
   if (!MayWriteTo(env->descriptor())) {
-    return ErrnoError("write to the store of " + path, errno);
+    return ErrnoError(Format("write to the store of {}", path), errno);
   }
   ASSIGN_OR_RETURN(std::unique_ptr<File> file, env->Open(path, mode));
   return std::unique_ptr<SharedFile>(new SharedFile(std::move(file)));
@@ -79,7 +80,8 @@ StatusOr<void*> SharedFile::Map(size_t size) {
   if (found < size) RETURN_IF_ERROR(file_->Resize(size));
   RETURN_IF_ERROR(file_->Allocate(size));
   void* const memory = MapFile(descriptor_, size, PROT_READ | PROT_WRITE, 0);
-  if (memory == MAP_FAILED) return ErrnoError("map " + file_->path(), errno);
+  if (memory == MAP_FAILED)
+    return ErrnoError(Format("map {}", file_->path()), errno);
   memory_ = memory;
   size_ = size;
   guard_.emplace(static_cast<char*>(memory), size, file_->path(),
@@ -91,7 +93,7 @@ StatusOr<bool> SharedFile::TryLock(uint32_t lock) {
   struct flock range = NumberedLock(F_WRLCK, lock, getpid());
   if (fcntl(descriptor_, F_OFD_SETLK, &range) == 0) return true;
   if (errno == EAGAIN || errno == EACCES || errno == EINTR) return false;
-  return ErrnoError("lock " + file_->path(), errno);
+  return ErrnoError(Format("lock {}", file_->path()), errno);
 }
 
 void SharedFile::Unlock(uint32_t lock) {
@@ -102,7 +104,7 @@ void SharedFile::Unlock(uint32_t lock) {
 StatusOr<int> SharedFile::Holder(uint32_t first_lock, uint32_t count) const {
   struct flock range = NumberedLock(F_WRLCK, first_lock, count * kBytesPerLock);
   if (fcntl(descriptor_, F_OFD_GETLK, &range) != 0) {
-    return ErrnoError("list the locks of " + file_->path(), errno);
+    return ErrnoError(Format("list the locks of {}", file_->path()), errno);
   }
   return range.l_type == F_UNLCK ? 0 : static_cast<int>(range.l_len);
 }

@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <variant>
 
+#include "base/format.h"
 #include "base/posix/log_queue.h"
 #include "base/text.h"
 
@@ -30,8 +31,9 @@ void Print(const LogQueue::Line& line) {
   const std::string dropped =
       line.dropped_before == 0
           ? ""
-          : "strata: " + DroppedLinesText(line.dropped_before) + "\n";
-  WriteToDescriptor(STDERR_FILENO, dropped + "strata: " + line.text + "\n");
+          : Format("strata: {}\n", DroppedLinesText(line.dropped_before));
+  WriteToDescriptor(STDERR_FILENO,
+                    Format("{}strata: {}\n", dropped, line.text));
 }
 
 // Null until the first line. Never destroyed: a store may still be open when

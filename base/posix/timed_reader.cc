@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/threads.h"
 #include "base/loop/detached.h"
 #include "base/mutex.h"
@@ -110,9 +111,9 @@ StatusOr<TimedReader::Contents> TimedReader::Read(Duration timeout) {
   if (read->result) return *std::move(read->result);
   read->abandoned = true;
   if (state_->late) return *std::exchange(state_->late, std::nullopt);
-  return Status(
-      Code::kDeadlineExceeded,
-      state_->paths[state_->last_begun] + ": the file system does not respond");
+  return Status(Code::kDeadlineExceeded,
+                Format("{}: the file system does not respond",
+                       state_->paths[state_->last_begun]));
 }
 
 }  // namespace strata

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "bench/measure/clock.h"
 #include "engine/btree/zstd/codec.h"
 #include "rpc/channel/codec.h"
@@ -25,7 +26,7 @@ constexpr uint64_t kCodecSampleBytes = 32 << 20;
 StatusOr<std::shared_ptr<BulkFile>> BulkFile::Create(std::string path) {
   const int fd =
       open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (fd < 0) return ErrnoError("cannot create " + path, errno);
+  if (fd < 0) return ErrnoError(Format("cannot create {}", path), errno);
   return std::make_shared<BulkFile>(std::move(path), fd);
 }
 
@@ -38,7 +39,7 @@ Status BulkFile::Append(std::string_view data) {
   while (!data.empty()) {
     const ssize_t written = write(fd_, data.data(), data.size());
     if (written < 0 && errno == EINTR) continue;
-    if (written < 0) return ErrnoError("cannot write " + path_, errno);
+    if (written < 0) return ErrnoError(Format("cannot write {}", path_), errno);
     data.remove_prefix(static_cast<size_t>(written));
     bytes_ += static_cast<uint64_t>(written);
   }
@@ -49,7 +50,7 @@ Status BulkFile::Append(std::string_view data) {
     const auto from = static_cast<off_t>(dropped_);
     if (sync_file_range(fd_, from, length, SYNC_FILE_RANGE_WAIT_AFTER) != 0 &&
         (errno == EIO || errno == ENOSPC)) {
-      return ErrnoError("cannot write " + path_, errno);
+      return ErrnoError(Format("cannot write {}", path_), errno);
     }
     posix_fadvise(fd_, from, length, POSIX_FADV_DONTNEED);
   }
@@ -58,7 +59,8 @@ Status BulkFile::Append(std::string_view data) {
 }
 
 Status BulkFile::Sync() {
-  if (fsync(fd_) != 0) return ErrnoError("cannot sync " + path_, errno);
+  if (fsync(fd_) != 0)
+    return ErrnoError(Format("cannot sync {}", path_), errno);
   posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED);
   return Status::Ok();
 }
@@ -112,7 +114,8 @@ Status CopyBulkFile(const std::string& from, BulkFile* to,
         to->Append({piece.data(), static_cast<size_t>(in.gcount())}));
     RETURN_IF_ERROR(after_piece());
   }
-  return in.eof() ? to->Sync() : UnavailableError("cannot read " + from);
+  return in.eof() ? to->Sync()
+                  : UnavailableError(Format("cannot read {}", from));
 }
 
 StatusOr<CodecSpeed> MeasureCodec(

@@ -5,6 +5,7 @@
 #include <iostream>
 #include <thread>
 
+#include "base/format.h"
 #include "base/random.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -84,11 +85,12 @@ Status Cluster::Connect() {
     const auto found =
         Call(kRangeMethod, EncodeRange(prefix_, PrefixEnd(prefix_), 1),
              {.endpoint = endpoint});
-    RETURN_IF_ERROR(found.status().WithContext(
-        "cannot read --prefix " + Quoted(spec_.prefix) + " at " + endpoint));
+    RETURN_IF_ERROR(found.status().WithContext(Format(
+        "cannot read --prefix {} at {}", Quoted(spec_.prefix), endpoint)));
     if (!client::BytesIn(*found, kRowsField).empty()) {
-      return FailedPreconditionError("the random prefix " + Quoted(prefix_) +
-                                     " is in use; run the command again");
+      return FailedPreconditionError(
+          Format("the random prefix {} is in use; run the command again",
+                 Quoted(prefix_)));
     }
   }
   RETURN_IF_ERROR(CheckOneCluster(channel_.get(), options.endpoints, prefix_));
@@ -104,7 +106,7 @@ StatusOr<std::string> Cluster::Probe(const std::string& endpoint,
   ClientOptions options = spec_.caller.cluster;
   options.endpoints = {endpoint};
   if (!LocalServers::Listens(endpoint)) {
-    return UnavailableError("nothing listens at " + endpoint);
+    return UnavailableError(Format("nothing listens at {}", endpoint));
   }
   ASSIGN_OR_RETURN(const auto channel, client::Channel::New(options));
   return channel->CallAndWait(is_echo() ? kEchoMethod : kRangeMethod, request,
@@ -119,8 +121,8 @@ Status Cluster::AwaitEndpoint(const std::string& endpoint) {
     Status status = Probe(endpoint).status();
     if (status.ok()) return status;
     if (Clock::now() > deadline) {
-      return status.WithContext("--server " + spec_.servers->program +
-                                " did not start to serve");
+      return status.WithContext(
+          Format("--server {} did not start to serve", spec_.servers->program));
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
@@ -246,16 +248,16 @@ Status Cluster::AwaitStableSize(uint64_t at_least) {
 
 Status Cluster::QuotaError(const std::string& what) const {
   if (size_unknown_) {
-    return ResourceExhaustedError(
-        what + " would exceed " + std::to_string(kUnknownSizePercent) +
-        "% of " + quota_name_ + ", " + FormatBytes(quota_bytes_) +
-        ", the limit while the database's size is unknown; choose a smaller or "
-        "shorter load, or a user who may call Status");
+    return ResourceExhaustedError(Format(
+        "{} would exceed {}% of {}, {}, the limit while the database's size is "
+        "unknown; choose a smaller or shorter load, or a user who may call "
+        "Status",
+        what, kUnknownSizePercent, quota_name_, FormatBytes(quota_bytes_)));
   }
   return ResourceExhaustedError(
-      what + " would fill more than 80% of " + quota_name_ + ", " +
-      FormatBytes(quota_bytes_) +
-      "; choose a smaller or shorter load, or make space");
+      Format("{} would fill more than 80% of {}, {}; choose a smaller or "
+             "shorter load, or make space",
+             what, quota_name_, FormatBytes(quota_bytes_)));
 }
 
 Status Cluster::CheckFits(uint64_t bytes, uint64_t keys,
@@ -267,9 +269,9 @@ Status Cluster::CheckFits(uint64_t bytes, uint64_t keys,
       allowed_bytes_) {
     return Status::Ok();
   }
-  return QuotaError("this load writes about " +
-                    FormatBytes(bytes + static_cast<uint64_t>(for_keys)) +
-                    ", which");
+  return QuotaError(
+      Format("this load writes about {}, which",
+             FormatBytes(bytes + static_cast<uint64_t>(for_keys))));
 }
 
 uint64_t Cluster::StoredPodBytes(uint64_t bytes) const {
@@ -366,7 +368,8 @@ Status Cluster::Close() {
   if (spec_.keep) {
     monitor_->Clear();
     std::cerr << "Kept the keys under " << Quoted(prefix_)
-              << (servers_ != nullptr ? " in " + servers_->directory() : "")
+              << (servers_ != nullptr ? Format(" in {}", servers_->directory())
+                                      : "")
               << "\n";
   }
   Status status;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/cli/process.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/measure/format.h"
@@ -133,8 +134,8 @@ StatusOr<ClusterSpec> ClusterFlags::LocalSpec(const std::string& argument,
     for (std::string flag; words >> flag;) servers.flags.push_back(flag);
   }
   if (servers.program.empty()) {
-    return InvalidArgumentError("--server " + Quoted(argument) +
-                                " names no program");
+    return InvalidArgumentError(
+        Format("--server {} names no program", Quoted(argument)));
   }
   if (spec.name.empty()) {
     spec.name = std::filesystem::path(servers.program).filename();
@@ -169,9 +170,9 @@ StatusOr<std::vector<ClusterSpec>> ClusterFlags::Specs(
   for (const std::string& server : servers_) {
     ASSIGN_OR_RETURN(ClusterSpec spec, LocalSpec(server, directory, common_));
     if (std::ranges::count(specs, spec.name, &ClusterSpec::name) > 0) {
-      return InvalidArgumentError("two targets are called " +
-                                  Quoted(spec.name) +
-                                  "; write --server NAME=PROGRAM");
+      return InvalidArgumentError(
+          Format("two targets are called {}; write --server NAME=PROGRAM",
+                 Quoted(spec.name)));
     }
     specs.push_back(std::move(spec));
   }
@@ -183,14 +184,15 @@ std::string DescribeCluster(const ClusterSpec& spec) {
   if (const auto& servers = spec.servers) {
     text = servers->program;
     for (const std::string& flag : servers->flags) text += " " + flag;
-    text += ", " + std::to_string(servers->members) +
-            (servers->members == 1 ? " local member" : " local members") +
-            (servers->tls ? " with TLS" : "");
+    text += Format(", {}{}{}", servers->members,
+                   servers->members == 1 ? " local member" : " local members",
+                   servers->tls ? " with TLS" : "");
     if (servers->memory_limit_bytes != 0)
-      text += ", each limited to " + FormatBytes(servers->memory_limit_bytes);
+      text += Format(", each limited to {}",
+                     FormatBytes(servers->memory_limit_bytes));
   }
   if (spec.connections != 0) {
-    text += "; connections: " + std::to_string(spec.connections);
+    text += Format("; connections: {}", spec.connections);
   }
   return text + (spec.caller.client == LoadClient::kGrpc
                      ? "; client: gRPC's stock C++ library"

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -157,8 +158,8 @@ class ClusterSession : public TargetSession {
     return ForEachField(exchange.bytes, kRowsField, [&](std::string_view kv) {
       const Row row = DecodeRow(kv);
       if (!row.key.starts_with(prefix_)) {
-        return DataLossError("a read of " + Quoted(prefix_) + " returned " +
-                             Describe(row));
+        return DataLossError(
+            Format("a read of {} returned {}", Quoted(prefix_), Describe(row)));
       }
       exchange.call->Row(row.key.substr(prefix_.size()), row.value);
       return Status::Ok();

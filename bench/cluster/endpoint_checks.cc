@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "bench/cluster/messages.h"
@@ -74,12 +75,13 @@ Status WriteAndReadEverywhere(client::Channel* channel,
                               const std::string& key) {
   const auto put = channel->CallAndWait(kPutMethod, EncodePut({.key = key}),
                                         {.endpoint = endpoints[0]});
-  RETURN_IF_ERROR(put.status().WithContext("cannot write at " + endpoints[0]));
+  RETURN_IF_ERROR(
+      put.status().WithContext(Format("cannot write at {}", endpoints[0])));
   for (size_t i = 1; i < endpoints.size(); ++i) {
     const auto found = channel->CallAndWait(kRangeMethod, EncodeRange(key),
                                             {.endpoint = endpoints[i]});
     RETURN_IF_ERROR(
-        found.status().WithContext("cannot read at " + endpoints[i]));
+        found.status().WithContext(Format("cannot read at {}", endpoints[i])));
     if (client::BytesIn(*found, kRowsField).empty()) {
       return DifferentClusters(
           endpoints[0], endpoints[i],
@@ -122,8 +124,8 @@ Status CheckOneCluster(client::Channel* channel,
       channel->CallAndWait(kDeleteMethod, EncodeRange(key),
                            {.retry = true, .endpoint = endpoints[0]});
   if (deleted.ok()) return shared;
-  const Status left =
-      deleted.status().WithContext("cannot delete the key " + Quoted(key));
+  const Status left = deleted.status().WithContext(
+      Format("cannot delete the key {}", Quoted(key)));
   return shared.ok() ? left : left.WithContext(shared.message());
 }
 

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/wire.h"
 #include "bench/cluster/messages.h"
 #include "bench/measure/histogram.h"
@@ -269,7 +270,7 @@ StatusOr<Measurement> RunGreedy(Cluster* cluster,
                                 const GreedyOptions& options) {
   const std::string prefix = cluster->prefix() + "greedy/";
   GreedyLoad load = LoadOf(options.greed, prefix);
-  cluster->monitor()->Show("preparing: " + load.name);
+  cluster->monitor()->Show(Format("preparing: {}", load.name));
   Crowd crowd;
   if (options.greed == Greed::kWatchers) {
     RETURN_IF_ERROR(crowd.Gather(cluster, prefix, options.keys));

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "bench/cluster/kubernetes_traffic.h"
 #include "bench/measure/format.h"
 #include "cmd/history/preset.h"
@@ -43,9 +44,9 @@ void CheckGrowth(double bytes_per_second, double limit, PaceResult* result) {
         FormatNumber(sizes[i * sizes.size() / kShown].second / kMebibyte);
     observed += ", ";
   }
-  observed += FormatNumber(sizes.back().second / kMebibyte) + " MiB; grew by " +
-              FormatNumber(100 * growth) + "% of the writes, limit " +
-              std::to_string(std::lround(100 * limit)) + "% or 1 MiB";
+  observed += Format("{} MiB; grew by {}% of the writes, limit {}% or 1 MiB",
+                     FormatNumber(sizes.back().second / kMebibyte),
+                     FormatNumber(100 * growth), std::lround(100 * limit));
   result->measurement.metrics.push_back({"growth", "%", 100 * growth});
   result->measurement.checks.push_back(
       {.name = "the database stops growing",
@@ -114,8 +115,7 @@ Status Populate(Cluster* cluster, Caller* caller,
   RETURN_IF_ERROR(traffic->StartWrites());
   for (int i = 1; options.preload_history && i <= kHistoryIntervals; ++i) {
     traffic->PreloadInterval();
-    RETURN_IF_ERROR(run("writing history " + std::to_string(i) + "/" +
-                        std::to_string(kHistoryIntervals)));
+    RETURN_IF_ERROR(run(Format("writing history {}/{}", i, kHistoryIntervals)));
   }
   return Status::Ok();
 }
@@ -171,7 +171,7 @@ StatusOr<KubernetesResult> RunKubernetes(Cluster* cluster,
   RETURN_IF_ERROR(Populate(cluster, caller.get(), options, &traffic));
   traffic.StartLoad();
 
-  PaceOptions pace{.activity = std::to_string(options.nodes) + " nodes",
+  PaceOptions pace{.activity = Format("{} nodes", options.nodes),
                    .warm_up = drive.warm_up,
                    .duration = drive.duration,
                    .in_flight = drive.concurrency != 0 ? drive.concurrency

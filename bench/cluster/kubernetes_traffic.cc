@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "rpc/channel/codec.h"
 
@@ -260,8 +261,8 @@ Status KubernetesTraffic::Written(Kind* kind, const Write& write,
   const int64_t revision = RevisionOf(response);
   if (client::NumberIn(response, 2) == 0 || revision <= object.mod_revision) {
     return DataLossError(
-        "a transaction did not find the acknowledged write of " +
-        Describe({.key = key, .mod_revision = object.mod_revision}));
+        Format("a transaction did not find the acknowledged write of {}",
+               Describe({.key = key, .mod_revision = object.mod_revision})));
   }
   object.mod_revision = revision;
   object.stamp = write.erase ? 0 : StampOf(write.due);
@@ -309,8 +310,8 @@ Status KubernetesTraffic::VerifyGet(Kind* kind, uint64_t number,
       (row.mod_revision == before.mod_revision &&
        row.stamp() != before.stamp)) {
     return DataLossError(
-        "a linearizable get did not return the acknowledged write of " +
-        Describe({.key = key, .mod_revision = before.mod_revision}));
+        Format("a linearizable get did not return the acknowledged write of {}",
+               Describe({.key = key, .mod_revision = before.mod_revision})));
   }
   return VerifyRow(row, kind->value_bytes, Content::kPod);
 }

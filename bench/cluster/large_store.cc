@@ -12,6 +12,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/cluster/bulk_work.h"
@@ -405,8 +406,8 @@ class LargeStore {
 
   Status CheckKeys(const std::string& what, uint64_t found) const {
     if (found == options_.keys) return Status::Ok();
-    return DataLossError(what + " returned " + std::to_string(found) + " of " +
-                         std::to_string(options_.keys) + " keys");
+    return DataLossError(
+        Format("{} returned {} of {} keys", what, found, options_.keys));
   }
 
   Status CountKeys(const std::string& endpoint) {
@@ -427,9 +428,10 @@ class LargeStore {
     const uint64_t free =
         std::filesystem::space(servers_->directory(), unknown).available;
     if (bytes <= free / 10 * 9) return Status::Ok();
-    return ResourceExhaustedError(what + " needs about " + FormatBytes(bytes) +
-                                  ", and --dir has " + FormatBytes(free) +
-                                  "; choose a smaller --size, or make space");
+    return ResourceExhaustedError(
+        Format("{} needs about {}, and --dir has {}; choose a smaller --size, "
+               "or make space",
+               what, FormatBytes(bytes), FormatBytes(free)));
   }
 
   StatusOr<Measurement> CompactHistory(const std::string& activity) {
@@ -562,9 +564,9 @@ class LargeStore {
   }
 
   void Show(const std::string& activity, Duration waited, double share) {
-    cluster_->monitor()->Show(activity + " " +
-                              std::to_string(waited / std::chrono::seconds(1)) +
-                              " s" + ProgressText(share, waited));
+    cluster_->monitor()->Show(Format("{} {} s{}", activity,
+                                     waited / std::chrono::seconds(1),
+                                     ProgressText(share, waited)));
   }
 
   // Polls `done`, and samples the memory while it waits, also that of `others`.
@@ -580,7 +582,7 @@ class LargeStore {
       const Duration waited = Clock::now() - start;
       if (waited > kStepTimeout + options_.compact_every) {
         return Status(Code::kDeadlineExceeded,
-                      "not done after " + DurationText(kStepTimeout));
+                      Format("not done after {}", DurationText(kStepTimeout)));
       }
       if (cluster_->monitor()->has_terminal())
         Show(activity, waited, progress ? progress() : 0);
@@ -661,12 +663,12 @@ Status CheckLargeStoreSteps(const std::vector<std::string>& steps, bool local) {
   for (const std::string& name : steps) {
     const auto step = std::ranges::find(kLargeSteps, name, &LargeStep::name);
     if (step == kLargeSteps.end()) {
-      return InvalidArgumentError("--steps: " + Quoted(name) +
-                                  " is not one of " + LargeStoreStepNames());
+      return InvalidArgumentError(Format("--steps: {} is not one of {}",
+                                         Quoted(name), LargeStoreStepNames()));
     }
     if (step->needs_local && !local) {
-      return InvalidArgumentError("--steps: " + name +
-                                  " needs --server instead of --endpoints");
+      return InvalidArgumentError(
+          Format("--steps: {} needs --server instead of --endpoints", name));
     }
   }
   return Status::Ok();

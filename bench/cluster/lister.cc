@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "rpc/channel/codec.h"
@@ -43,9 +44,9 @@ bool Lister::Settled(Pacer* pacer) {
   if (state_ != State::kStreaming) return true;
   if (Clock::now() > heard_ + pacer->timeout()) {
     pacer->Fail(
-        Status(Code::kDeadlineExceeded, "a list got no data for " +
-                                            DurationText(pacer->timeout()) +
-                                            "; raise --command-timeout"));
+        Status(Code::kDeadlineExceeded,
+               Format("a list got no data for {}; raise --command-timeout",
+                      DurationText(pacer->timeout()))));
   }
   return false;
 }
@@ -95,8 +96,8 @@ Status Lister::TakeRows(std::string_view response, bool is_last) {
       ForEachField(response, kRowsField, [&](std::string_view bytes) {
         const Row row = DecodeRow(bytes);
         if (row.key < from_ || row.key >= end_) {
-          return DataLossError("a list returned " + Describe(row) +
-                               " out of order");
+          return DataLossError(
+              Format("a list returned {} out of order", Describe(row)));
         }
         from_.assign(row.key).push_back('\0');
         ++rows_;
@@ -105,8 +106,8 @@ Status Lister::TakeRows(std::string_view response, bool is_last) {
   if (!is_last && rows_ == rows_before)
     return DataLossError("a list returned an empty page before its end");
   if (!is_last || rows_ == count_) return Status::Ok();
-  return DataLossError("a list returned " + std::to_string(rows_) + " of " +
-                       std::to_string(count_) + " keys");
+  return DataLossError(Format("a list returned {} of {} keys",
+                              std::to_string(rows_), std::to_string(count_)));
 }
 
 }  // namespace strata::bench

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <numeric>
 
+#include "base/format.h"
 #include "rpc/channel/http2_connector.h"
 #include "rpc/net/endpoint.h"
 
@@ -14,7 +15,7 @@ namespace {
 std::vector<double> MetricIn(const std::vector<std::string>& pages,
                              const std::string& name) {
   constexpr double kLargest = 1e18;
-  const std::string label = "\n" + name + " ";
+  const std::string label = Format("\n{} ", name);
   std::vector<double> values;
   for (const std::string& page : pages) {
     const size_t at = page.find(label);

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/random.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -170,13 +171,13 @@ Status VerifyRow(const Row& row, size_t value_bytes, Content content) {
                  });
   }
   if (same) return Status::Ok();
-  return DataLossError("the server returned a wrong value for " +
-                       Describe(row));
+  return DataLossError(
+      Format("the server returned a wrong value for {}", Describe(row)));
 }
 
 std::string Describe(const Row& row) {
-  return "key " + QuotedShort(row.key, 128) + " at revision " +
-         std::to_string(row.mod_revision);
+  return Format("key {} at revision {}", QuotedShort(row.key, 128),
+                row.mod_revision);
 }
 
 int64_t RevisionOf(std::string_view response) {
@@ -189,8 +190,8 @@ Status WatchCancellation(std::string_view response) {
     return Status(Code::kAborted, "a watch fell behind the compaction");
   }
   return FailedPreconditionError(
-      "the server canceled a watch: " +
-      QuotedShort(client::BytesIn(response, 6), 200));
+      Format("the server canceled a watch: {}",
+             QuotedShort(client::BytesIn(response, 6), 200)));
 }
 
 Status ListCompactedError() {

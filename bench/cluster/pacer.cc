@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "bench/cluster/messages.h"
 #include "bench/measure/format.h"
@@ -116,9 +117,9 @@ Clock::time_point Pacer::SendDue() {
     } else if (due > now) {
       return std::clamp(due, now + kShortestSleep, now + kLongestSleep);
     } else if (now > end_ + kCatchUpTime) {
-      Fail(Status(Code::kAborted, "the load ended " +
-                                      FormatLatency(Seconds(now - due) * 1e9) +
-                                      " behind its schedule"));
+      Fail(Status(Code::kAborted,
+                  Format("the load ended {} behind its schedule",
+                         FormatLatency(Seconds(now - due) * 1e9))));
     } else if (in_flight_ + held_ >= options_.in_flight) {
       blocked_ = true;
       break;
@@ -180,8 +181,8 @@ void Pacer::Complete(int series, Clock::time_point due) {
   result_.measurement.all.Add(now - begin_, now - due);
   if (series != kNoSeries) Record(series, due, now);
   if (now - due >= options_.slow && ++slow_ > options_.slow_max) {
-    Fail(Status(Code::kAborted, "too many requests took " +
-                                    DurationText(options_.slow) + " or more"));
+    Fail(Status(Code::kAborted, Format("too many requests took {} or more",
+                                       DurationText(options_.slow))));
   }
 }
 
@@ -190,9 +191,10 @@ void Pacer::Record(int series, Clock::time_point due, Clock::time_point now) {
   result_.measurement.series[static_cast<size_t>(series)].recorder.Add(
       now - begin_, now - due);
   if (series == options_.fatal_series && now - due >= options_.fatal) {
-    Fail(Status(Code::kAborted, options_.series[static_cast<size_t>(series)] +
-                                    " reached " +
-                                    DurationText(options_.fatal)));
+    Fail(Status(
+        Code::kAborted,
+        Format("{} reached {}", options_.series[static_cast<size_t>(series)],
+               DurationText(options_.fatal))));
   }
 }
 
@@ -221,13 +223,13 @@ Pacer::Sample Pacer::SampleUntilEnd(const std::future<void>& load) {
         Clock::now() >= end_;
     const Sample sample = TakeSample(/*scrape=*/last);
     const double seconds = std::max(0.0, Seconds(sample.at - begin_));
-    std::string state = options_.activity + " " +
-                        FormatNumber(std::floor(seconds)) + " s, " +
-                        std::to_string(sample.completed) + " requests";
+    std::string state =
+        Format("{} {} s, {} requests", options_.activity,
+               FormatNumber(std::floor(seconds)), sample.completed);
     if (sample.usage.disk_bytes) {
       const auto bytes = static_cast<double>(*sample.usage.disk_bytes);
       if (last || count % stride == 0) sizes.emplace_back(seconds, bytes);
-      state += ", database " + FormatBytes(*sample.usage.disk_bytes);
+      state += Format(", database {}", FormatBytes(*sample.usage.disk_bytes));
     }
     if (last) return sample;
     const double share = options_.duration > Duration::zero()
@@ -270,10 +272,10 @@ void Pacer::AddUsageMetrics(const Sample& first, const Sample& last) {
 std::string ProgressText(double share, Duration elapsed) {
   if (!(share > 0 && share < 1)) return "";
   const double left = Seconds(elapsed) * (1 - share) / share;
-  return ", " + FormatNumber(std::floor(100 * share)) + "%, about " +
-         (left < 120 ? FormatNumber(std::ceil(left)) + " s"
-                     : FormatNumber(std::round(left / 60)) + " min") +
-         " left";
+  return Format(", {}%, about {} left", FormatNumber(std::floor(100 * share)),
+                left < 120
+                    ? FormatNumber(std::ceil(left)) + " s"
+                    : Format("{} min", FormatNumber(std::round(left / 60))));
 }
 
 void KeepPeak(const Usage& usage, Usage* peak) {

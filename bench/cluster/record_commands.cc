@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "bench/cluster/cluster_flags.h"
 #include "bench/cluster/commands.h"
 #include "bench/cluster/recording.h"
@@ -69,12 +70,12 @@ line::Outcome RunReplay(const Context& context, ReplayFlags* flags) {
   RETURN_IF_ERROR(CheckOutput(flags->output));
   Report report{.title = "replay"};
   report.settings.push_back(
-      {"load", options.path + (options.speed == 0 ? " in a closed loop"
-                                                  : " at " + flags->speed +
-                                                        " times its speed")});
+      {"load",
+       options.path + (options.speed == 0
+                           ? " in a closed loop"
+                           : Format(" at {} times its speed", flags->speed))});
   if (options.in_flight != ReplayOptions().in_flight) {
-    report.settings.back().value +=
-        "; " + std::to_string(options.in_flight) + " in flight";
+    report.settings.back().value += Format("; {} in flight", options.in_flight);
   }
   RETURN_IF_ERROR(RunOnClusters(
       context, specs, flags->rounds,

@@ -13,6 +13,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/random.h"
 #include "bench/cluster/endpoint_checks.h"
@@ -49,11 +50,9 @@ bool IsGraphic(char byte) {
 }
 
 std::string LineOf(const RecordedWrite& write) {
-  std::string line = std::to_string(write.microseconds) + " " +
-                     std::to_string(write.transaction) + " ";
+  std::string line = Format("{} {} ", write.microseconds, write.transaction);
   line += kKindNames[static_cast<size_t>(write.kind)];
-  line += " " + std::to_string(write.value_bytes) + " " +
-          std::to_string(write.lease) + " ";
+  line += Format(" {} {} ", write.value_bytes, write.lease);
   for (const char& byte : write.key) {
     if (IsGraphic(byte) && byte != '%') {
       line += byte;
@@ -174,14 +173,14 @@ class WatchRecorder {
     if (std::fwrite(text.data(), text.size(), 1, file_) == 1) {
       return Status::Ok();
     }
-    return ErrnoError("cannot write " + options_.path, errno);
+    return ErrnoError(Format("cannot write {}", options_.path), errno);
   }
 
   void Flush() {
     if (std::fflush(file_) != 0 && status_.ok()) {
-      status_ = ErrnoError("cannot write " + options_.path, errno);
+      status_ = ErrnoError(Format("cannot write {}", options_.path), errno);
     }
-    monitor_->Show(std::to_string(writes_) + " writes");
+    monitor_->Show(Format("{} writes", writes_));
   }
 
   bool IsOver() {
@@ -227,24 +226,25 @@ StatusOr<RecordingReader> RecordingReader::Open(const std::string& path) {
   const auto type = std::filesystem::status(path, ignored);
   if (std::filesystem::exists(type) &&
       !std::filesystem::is_regular_file(type)) {
-    return InvalidArgumentError(path +
-                                " is not a regular file; a replay reads it "
-                                "several times, so save it to a file first");
+    return InvalidArgumentError(
+        Format("{} is not a regular file; a replay reads it several times, so "
+               "save it to a file first",
+               path));
   }
   RecordingReader reader;
   reader.path_ = path;
   reader.in_.open(path, std::ios::binary);
-  if (!reader.in_) return ErrnoError("cannot open " + path, errno);
+  if (!reader.in_) return ErrnoError(Format("cannot open {}", path), errno);
   reader.buffer_.resize(kMaxLineBytes);
   const std::string_view header = reader.ReadLine().value_or("");
   if (!header.starts_with(kMagic)) {
-    return InvalidArgumentError(path +
-                                " was not written by `stratabench record`");
+    return InvalidArgumentError(
+        Format("{} was not written by `stratabench record`", path));
   }
   if (header.substr(kMagic.size()) != kVersion) {
-    return InvalidArgumentError(path + " has format version " +
-                                Printable(header.substr(kMagic.size())) +
-                                "; use the stratabench that recorded it");
+    return InvalidArgumentError(
+        Format("{} has format version {}; use the stratabench that recorded it",
+               path, Printable(header.substr(kMagic.size()))));
   }
   return reader;
 }
@@ -268,13 +268,12 @@ void RecordingReader::SkipTo(Position position) {
 }
 
 Status RecordingReader::LineError(const std::string& why) const {
-  return DataLossError(path_ + ":" + std::to_string(position_.lines) + ": " +
-                       why);
+  return DataLossError(Format("{}:{}: {}", path_, position_.lines, why));
 }
 
 StatusOr<std::optional<RecordedWrite>> RecordingReader::Next() {
   const std::optional<std::string_view> line = ReadLine();
-  if (in_.bad()) return ErrnoError("cannot read " + path_, errno);
+  if (in_.bad()) return ErrnoError(Format("cannot read {}", path_), errno);
   if (in_.eof()) return std::optional<RecordedWrite>();
   RecordedWrite write;
   if (!line || !ParseWrite(*line, &write) ||
@@ -315,17 +314,16 @@ StatusOr<uint64_t> Record(const RecordOptions& options, Monitor* monitor) {
   ASSIGN_OR_RETURN(const auto caller, Caller::New(options.caller));
   FILE* const file = std::fopen(options.path.c_str(), "wxe");
   if (file == nullptr) {
-    return ErrnoError("cannot create " + options.path, errno);
+    return ErrnoError(Format("cannot create {}", options.path), errno);
   }
   WatchRecorder recorder(options, monitor, file);
   Status status = recorder.Run(caller.get());
   if (std::ftell(file) == 0) std::remove(options.path.c_str());
   if (std::fclose(file) != 0 && status.ok()) {
-    status = ErrnoError("cannot write " + options.path, errno);
+    status = ErrnoError(Format("cannot write {}", options.path), errno);
   }
-  RETURN_IF_ERROR(status.WithContext("the recording ended after " +
-                                     std::to_string(recorder.writes()) +
-                                     " writes"));
+  RETURN_IF_ERROR(status.WithContext(
+      Format("the recording ended after {} writes", recorder.writes())));
   return recorder.writes();
 }
 

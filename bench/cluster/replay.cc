@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/limits.h"
 #include "bench/cluster/lister.h"
 #include "bench/cluster/messages.h"
@@ -226,9 +227,10 @@ Status PrepareReplay(Cluster* cluster, const ReplayOptions& options,
     transaction = write->transaction;
     const uint64_t previous = std::exchange(keys[KeyId(write->key)], line);
     if (previous >= transaction_line) {
-      return reader.LineError("line " + std::to_string(previous) +
-                              " has the same key in the same transaction; "
-                              "give one of them another number");
+      return reader.LineError(
+          Format("line {} has the same key in the same transaction; give one "
+                 "of them another number",
+                 previous));
     }
     if (previous != 0) continue;
     key_bytes += state->prefix.size() + write->key.size();
@@ -236,13 +238,13 @@ Status PrepareReplay(Cluster* cluster, const ReplayOptions& options,
       state->prelude.push_back(position);
     }
     if (keys.size() > kMaxDistinctKeys) {
-      return InvalidArgumentError(options.path + " has more than " +
-                                  std::to_string(kMaxDistinctKeys) +
-                                  " distinct keys; replay a part of it");
+      return InvalidArgumentError(
+          Format("{} has more than {} distinct keys; replay a part of it",
+                 options.path, kMaxDistinctKeys));
     }
   }
   if (keys.empty())
-    return InvalidArgumentError(options.path + " has no writes");
+    return InvalidArgumentError(Format("{} has no writes", options.path));
   RETURN_IF_ERROR(
       cluster->CheckFits(bytes, keys.size(), key_bytes / keys.size()));
   const double seconds =
@@ -267,7 +269,8 @@ Status VerifyReplay(Cluster* cluster, Caller* caller,
         state.values.find(KeyId(row.key.substr(state.prefix.size())));
     if (found == state.values.end() ||
         (row.stamp() != 0 && row.stamp() != found->second.stamp)) {
-      return DataLossError(Describe(row) + " is not the key's last write");
+      return DataLossError(
+          Format("{} is not the key's last write", Describe(row)));
     }
     return VerifyRow(row, found->second.bytes);
   });
@@ -276,9 +279,9 @@ Status VerifyReplay(Cluster* cluster, Caller* caller,
       Pacer::Run(cluster, caller, &lister, {.activity = "verifying"}));
   RETURN_IF_ERROR(listed.overload);
   if (lister.rows() == state.values.size()) return Status::Ok();
-  return DataLossError("the cluster has " + std::to_string(lister.rows()) +
-                       " of the " + std::to_string(state.values.size()) +
-                       " keys that the replay left");
+  return DataLossError(
+      Format("the cluster has {} of the {} keys that the replay left",
+             lister.rows(), state.values.size()));
 }
 
 }  // namespace

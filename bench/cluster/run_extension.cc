@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "bench/cluster/cluster_flags.h"
 #include "bench/cluster/cluster_target.h"
@@ -41,7 +42,7 @@ std::string PassOrFail(const KubernetesResult& result) {
   for (const Check& check : result.paced.measurement.checks) {
     if (check.passed) continue;
     text += text == "fails" ? " " : " and ";
-    text += "'" + check.name + "' (" + check.observed + ")";
+    text += Format("'{}' ({})", check.name, check.observed);
   }
   return text + (result.generator_was_limit
                      ? ". The generator was short of CPU time, so the cluster "
@@ -50,15 +51,13 @@ std::string PassOrFail(const KubernetesResult& result) {
 }
 
 std::string DescribeLarge(const LargeStoreOptions& large) {
-  std::string text = std::to_string(large.keys) + " values of " +
-                     std::to_string(large.value_bytes) + " bytes, " +
-                     std::to_string(large.in_flight) + " puts in flight";
+  std::string text = Format("{} values of {} bytes, {} puts in flight",
+                            large.keys, large.value_bytes, large.in_flight);
   if (large.old_revisions != 0)
-    text += "; " + std::to_string(large.old_revisions) + " old revisions";
-  if (large.rate != 0)
-    text += "; then " + std::to_string(large.rate) + " updates a second";
+    text += Format("; {} old revisions", large.old_revisions);
+  if (large.rate != 0) text += Format("; then {} updates a second", large.rate);
   if (std::ranges::count(large.steps, "compactions") > 0)
-    text += "; compact-every=" + DurationText(large.compact_every);
+    text += Format("; compact-every={}", DurationText(large.compact_every));
   return text;
 }
 
@@ -67,11 +66,10 @@ std::string UnfinishedSearch(const NodeSearch& search) {
   std::string text =
       "the search reached --max-steps before its result was within 15%: ";
   text += search.passed() == 0 ? "no run passed"
-                               : std::to_string(search.passed()) + " passed";
-  text += search.failed() == 0
-              ? ", and no run failed"
-              : ", and " + std::to_string(search.failed()) + " failed";
-  return text + ". Raise --max-steps, or change --nodes.";
+                               : Format("{} passed", search.passed());
+  text += search.failed() == 0 ? ", and no run failed"
+                               : Format(", and {} failed", search.failed());
+  return Format("{}. Raise --max-steps, or change --nodes.", text);
 }
 
 class ClusterRun {
@@ -114,9 +112,9 @@ class ClusterRun {
         },
         line::Kind::kText);
     flags->Add("steps", &steps_,
-               "After the fill: " + LargeStoreStepNames() +
-                   " (default: list with --endpoints; list, compact, restart "
-                   "and join with --server)");
+               Format("After the fill: {} (default: list with --endpoints; "
+                      "list, compact, restart and join with --server)",
+                      LargeStoreStepNames()));
   }
 
   StatusOr<std::vector<TargetSpec>> Targets(const Context& context,
@@ -155,18 +153,18 @@ class ClusterRun {
     }
     Report report{.title = "kubernetes"};
     report.settings.push_back(
-        {"load", "fixed rate, " + DurationText(options.drive.duration) +
-                     " after a warm-up of " +
-                     DurationText(options.drive.warm_up) + ", " +
-                     std::to_string(kubernetes_.api_servers) + " API servers"});
+        {"load",
+         Format("fixed rate, {} after a warm-up of {}, {} API servers",
+                DurationText(options.drive.duration),
+                DurationText(options.drive.warm_up), kubernetes_.api_servers)});
     report.settings.push_back({"model", DescribeModel(options.drive)});
     report.settings.push_back({"values", kPodValues});
     for (const ClusterSpec& spec : specs) {
       if (JudgesGrowth(ModelFor(spec, options.drive), options.drive)) continue;
       report.conclusions.push_back(
-          spec.name +
-          ": whether the database stops growing is not judged; "
-          "that needs a run of five intervals of --compact-every.");
+          Format("{}: whether the database stops growing is not judged; that "
+                 "needs a run of five intervals of --compact-every.",
+                 spec.name));
     }
     RETURN_IF_ERROR(RunOnClusters(
         context, specs, options.rounds,
@@ -237,8 +235,9 @@ class ClusterRun {
                                               : kGreedyDuration};
     Report report{.title = "greedy"};
     report.settings = {
-        {"load", kLightLoad + (", for " + DurationText(greedy.duration))},
-        {"greedy client", std::to_string(greedy.keys) + " keys or watchers"}};
+        {"load",
+         kLightLoad + (Format(", for {}", DurationText(greedy.duration)))},
+        {"greedy client", Format("{} keys or watchers", greedy.keys)}};
     const auto round = [&](const ClusterSpec& spec, Measurements* finished) {
       for (const Greed greed : kEveryGreed) {
         greedy.greed = greed;
@@ -332,14 +331,15 @@ class ClusterRun {
   std::string DescribeModel(const DriveOptions& drive) const {
     std::string text = "nodes=";
     text += find_max_ ? "search" : std::to_string(kubernetes_.nodes);
-    text += "; pods-per-node=" + std::to_string(kubernetes_.pods_per_node);
+    text += Format("; pods-per-node={}", kubernetes_.pods_per_node);
     if (flags_->Given("compact-every")) {
-      text += "; compact-every=" + DurationText(kubernetes_.compact_every);
+      text +=
+          Format("; compact-every={}", DurationText(kubernetes_.compact_every));
     }
     if (kubernetes_.relist) text += "; relist";
     if (kubernetes_.preload_history) text += "; preload-history";
     if (drive.concurrency != 0) {
-      text += "; concurrency=" + std::to_string(drive.concurrency);
+      text += Format("; concurrency={}", drive.concurrency);
     }
     return text;
   }
@@ -389,8 +389,8 @@ class ClusterRun {
                        return RunKubernetes(cluster, model, drive);
                      }));
     result.paced.measurement.workload = "kubernetes";
-    report->conclusions.push_back(spec.name + " with " + std::to_string(nodes) +
-                                  " nodes " + PassOrFail(result) + ".");
+    report->conclusions.push_back(
+        Format("{} with {} nodes {}.", spec.name, nodes, PassOrFail(result)));
     const uint64_t requests = result.paced.measurement.all.operations();
     if (requests < kRequestsForP99 && result.paced.overload.ok()) {
       report->conclusions.back()
@@ -420,15 +420,15 @@ class ClusterRun {
     bool generator_was_limit = false;
     for (uint32_t step = 0; const auto nodes = search.next(); ++step) {
       if (step == max_steps_) {
-        report->conclusions.push_back(spec.name + ": " +
-                                      UnfinishedSearch(search));
+        report->conclusions.push_back(
+            Format("{}: {}", spec.name, UnfinishedSearch(search)));
         break;
       }
       auto result = RunNodes(context, spec, *nodes, drive, report);
       if (result.status().code() == Code::kResourceExhausted && step > 0) {
         report->conclusions.push_back(
-            "The search ended at " + std::to_string(*nodes) +
-            " nodes: " + result.status().message() + ".");
+            Format("The search ended at {} nodes: {}.", *nodes,
+                   result.status().message()));
         break;
       }
       status = result.status();
@@ -444,10 +444,9 @@ class ClusterRun {
       if (!result->passed) generator_was_limit = result->generator_was_limit;
     }
     if (search.passed() == 0) {
-      best.checks.push_back({.name = "a run of the search passes",
-                             .observed = "none did, down to " +
-                                         std::to_string(search.failed()) +
-                                         " nodes"});
+      best.checks.push_back(
+          {.name = "a run of the search passes",
+           .observed = Format("none did, down to {} nodes", search.failed())});
     }
     best.metrics.insert(
         best.metrics.begin(),

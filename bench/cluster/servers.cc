@@ -16,6 +16,7 @@
 #include <fstream>
 #include <utility>
 
+#include "base/format.h"
 #include "base/random.h"
 #include "base/strings.h"
 #include "bench/measure/process_stat.h"
@@ -78,7 +79,7 @@ StatusOr<pid_t> Spawn(std::vector<std::string> command, const std::string& log,
   variables.push_back(nullptr);
   const int output =
       open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-  if (output < 0) return ErrnoError("cannot create " + log, errno);
+  if (output < 0) return ErrnoError(Format("cannot create {}", log), errno);
   const pid_t pid = fork();
   if (pid == 0) {
     setpgid(0, 0);  // Ctrl-C goes only to stratabench, which then cleans up
@@ -93,7 +94,7 @@ StatusOr<pid_t> Spawn(std::vector<std::string> command, const std::string& log,
   }
   const int error = errno;
   close(output);
-  if (pid < 0) return ErrnoError("cannot start " + command[0], error);
+  if (pid < 0) return ErrnoError(Format("cannot start {}", command[0]), error);
   return pid;
 }
 
@@ -118,7 +119,8 @@ StatusOr<std::unique_ptr<LocalServers>> LocalServers::Start(
   std::string directory =
       std::filesystem::absolute(parent, ignored) / "stratabench-XXXXXX";
   if (mkdtemp(directory.data()) == nullptr) {
-    return ErrnoError("--dir: cannot create a directory in " + parent, errno);
+    return ErrnoError(Format("--dir: cannot create a directory in {}", parent),
+                      errno);
   }
   servers->directory_ = directory;
   for (int i = 0; i < servers->options_.members; ++i) {
@@ -273,12 +275,12 @@ Status LocalServers::CheckRunning() {
     member.pid = 0;
     const bool restored = std::exchange(member.restoring, false);
     if (restored && status == 0) return Launch(&member, "new");
-    return FailedPreconditionError(
-        (restored ? "etcdutl next to --server " : "--server ") +
-        options_.program + " ended with " +
-        (WIFEXITED(status) ? "status " + std::to_string(WEXITSTATUS(status))
-                           : "signal " + std::to_string(WTERMSIG(status))) +
-        LogTail(LogOf(member)));
+    return FailedPreconditionError(Format(
+        "{}{} ended with {}{}",
+        restored ? "etcdutl next to --server " : "--server ", options_.program,
+        WIFEXITED(status) ? Format("status {}", WEXITSTATUS(status))
+                          : Format("signal {}", WTERMSIG(status)),
+        LogTail(LogOf(member))));
   }
   return Status::Ok();
 }
@@ -303,7 +305,7 @@ StatusOr<Duration> CpuTime(int pid) {
   timespec used{};
   int error = clock_getcpuclockid(pid, &clock_id);
   if (error == 0 && clock_gettime(clock_id, &used) != 0) error = errno;
-  if (error != 0) return ErrnoError("process " + std::to_string(pid), error);
+  if (error != 0) return ErrnoError(Format("process {}", pid), error);
   return Duration(std::chrono::seconds(used.tv_sec) +
                   std::chrono::nanoseconds(used.tv_nsec));
 }

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/format.h"
 #include "bench/cluster/messages.h"
 #include "bench/measure/format.h"
 #include "rpc/channel/codec.h"
@@ -127,8 +128,8 @@ void AddWriteResults(const SteadyWrites::Window& window,
        {"elections", "", elections}});
   std::string observed = FormatLatency(p99);
   if (window.failed != 0) {
-    observed += ", and " + std::to_string(window.failed) +
-                " failed: " + window.first_error.message();
+    observed += Format(", and {} failed: {}", window.failed,
+                       window.first_error.message());
   }
   measurement->checks.push_back(
       {.name = "writes succeed, with p99 under 50 ms",

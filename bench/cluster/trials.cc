@@ -1,5 +1,6 @@
 #include "bench/cluster/trials.h"
 
+#include "base/format.h"
 #include "bench/cluster/cluster_flags.h"
 #include "bench/commands/experiment.h"
 
@@ -37,7 +38,8 @@ Status RunOnClusters(const Context& context,
       RETURN_IF_ERROR(status);
       return finished;
     };
-    trials.push_back({.name = report->title + " on " + spec.name, .run = run});
+    trials.push_back(
+        {.name = Format("{} on {}", report->title, spec.name), .run = run});
   }
   return RunExperiment(context, trials, rounds, report);
 }

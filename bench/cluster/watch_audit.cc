@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "rpc/channel/codec.h"
 
@@ -55,8 +56,8 @@ Status WatchAudit::TakeEvent(Pacer* pacer, std::string_view event,
   const Row row = DecodeRow(client::BytesIn(event, 2));
   const bool deleted = client::NumberIn(event, 1) != 0;
   if (row.mod_revision <= seen->revision) {
-    return DataLossError("a watch delivered " + Describe(row) +
-                         " after revision " + std::to_string(seen->revision));
+    return DataLossError(Format("a watch delivered {} after revision {}",
+                                Describe(row), seen->revision));
   }
   if (deleted || row.version > 1) {
     RETURN_IF_ERROR(VerifyPrevious(row, client::BytesIn(event, 3)));
@@ -85,8 +86,8 @@ Status WatchAudit::VerifyPrevious(const Row& row, std::string_view previous) {
   const Row before = DecodeRow(previous);
   if (before.key != row.key ||
       (row.version != 0 && before.version != row.version - 1)) {
-    return DataLossError("a watch delivered " + Describe(row) +
-                         " without its previous value");
+    return DataLossError(Format(
+        "a watch delivered {} without its previous value", Describe(row)));
   }
   return VerifyValue(before);
 }
@@ -113,14 +114,14 @@ bool WatchAudit::CaughtUp() const {
 
 Status WatchAudit::Verify() const {
   for (const Tally& seen : watches_) {
-    const std::string watch = "a watch of " + Quoted(options_.prefix);
+    const std::string watch = Format("a watch of {}", Quoted(options_.prefix));
     if (seen.count != acknowledged_.count) {
-      return DataLossError(watch + " delivered " + std::to_string(seen.count) +
-                           " events for " +
-                           std::to_string(acknowledged_.count) + " writes");
+      return DataLossError(Format("{} delivered {} events for {} writes", watch,
+                                  seen.count, acknowledged_.count));
     }
     if (seen.checksum != acknowledged_.checksum) {
-      return DataLossError(watch + " delivered other events than were written");
+      return DataLossError(
+          Format("{} delivered other events than were written", watch));
     }
   }
   return Status::Ok();

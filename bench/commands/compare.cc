@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "bench/report/json_report.h"
 #include "bench/report/summary.h"
 #include "bench/report/text_report.h"
@@ -46,8 +47,8 @@ std::string ChangedSettings(const Report& before, const Report& after) {
   const auto add = [&text](const std::string& name, const std::string& a,
                            const std::string& b) {
     if (a == b) return;
-    text += ForTerminal(name) + " differs:\n  A: " + ForTerminal(a) +
-            "\n  B: " + ForTerminal(b) + "\n";
+    text += Format("{} differs:\n  A: {}\n  B: {}\n", ForTerminal(name),
+                   ForTerminal(a), ForTerminal(b));
   };
   const auto hardware = [](const Report& report) {
     return report.machine.substr(0, report.machine.rfind(", load "));
@@ -71,7 +72,7 @@ std::vector<std::string> MissingResults(const Report& before,
       if (b == later.end() || (a.targets.size() + b->targets.size() > 2 &&
                                std::ranges::count(b->targets, target.name,
                                                   &TargetSummary::name) == 0)) {
-        missing.push_back(a.name + " on " + target.name);
+        missing.push_back(Format("{} on {}", a.name, target.name));
       }
     }
   }

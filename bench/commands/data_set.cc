@@ -10,6 +10,7 @@
 #include <functional>
 #include <system_error>
 
+#include "base/format.h"
 #include "bench/commands/scratch_directory.h"
 #include "bench/driver/driver.h"
 #include "bench/engines/engines.h"
@@ -53,7 +54,7 @@ Status LoadDataSet(const std::string& directory, const std::string& about,
       Env::Posix(), JoinPath(scratch->path(), "about"), about));
   if (std::rename(scratch->path().c_str(), directory.c_str()) == 0)
     return Status::Ok();
-  return ErrnoError("cannot create the data set " + directory, errno);
+  return ErrnoError(Format("cannot create the data set {}", directory), errno);
 }
 
 // Skips holes, since LMDB's file is mostly one. It does not clone, because a
@@ -65,7 +66,8 @@ Status CopyData(int source, const File& from, File* to,
   std::string buffer(1 << 20, '\0');
   for (off_t at = 0; (at = lseek(source, at, SEEK_DATA)) >= 0;) {
     const off_t hole = lseek(source, at, SEEK_HOLE);
-    if (hole < 0) return ErrnoError("cannot copy " + from.path(), errno);
+    if (hole < 0)
+      return ErrnoError(Format("cannot copy {}", from.path()), errno);
     while (at < hole) {
       RETURN_IF_ERROR(monitor.CheckInterrupt());
       const size_t bytes =
@@ -75,8 +77,9 @@ Status CopyData(int source, const File& from, File* to,
       at += static_cast<off_t>(bytes);
     }
   }
-  return errno == ENXIO ? Status::Ok()
-                        : ErrnoError("cannot copy " + from.path(), errno);
+  return errno == ENXIO
+             ? Status::Ok()
+             : ErrnoError(Format("cannot copy {}", from.path()), errno);
 }
 
 Status CopySparseFile(const std::string& path, const std::string& copy,
@@ -86,7 +89,7 @@ Status CopySparseFile(const std::string& path, const std::string& copy,
   ASSIGN_OR_RETURN(const auto to,
                    Env::Posix()->Open(copy, OpenMode::kCreateNew));
   const int source = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (source < 0) return ErrnoError("cannot open " + path, errno);
+  if (source < 0) return ErrnoError(Format("cannot open {}", path), errno);
   Status status = CopyData(source, *from, to.get(), monitor);
   close(source);
   return status;
@@ -96,7 +99,8 @@ Status CopyStore(const std::filesystem::path& from,
                  const std::filesystem::path& to, const Monitor& monitor) {
   std::error_code error;
   std::filesystem::create_directory(to, from, error);
-  if (error) return ErrnoError("cannot create " + to.string(), error.value());
+  if (error)
+    return ErrnoError(Format("cannot create {}", to.string()), error.value());
   for (std::filesystem::directory_iterator at(from, error), end;
        !error && at != end; at.increment(error)) {
     const std::filesystem::path copy = to / at->path().filename();
@@ -104,7 +108,8 @@ Status CopyStore(const std::filesystem::path& from,
                         ? CopyStore(at->path(), copy, monitor)
                         : CopySparseFile(at->path(), copy, monitor));
   }
-  return error ? ErrnoError("cannot copy " + from.string(), error.value())
+  return error ? ErrnoError(Format("cannot copy {}", from.string()),
+                            error.value())
                : Status::Ok();
 }
 
@@ -123,11 +128,10 @@ StatusOr<DataSet> DataSet::Open(const std::string& parent,
                                 Monitor* monitor) {
   const StoreOptions loading = ForLoading(store);
   // The descriptions round sizes, so the exact ones follow.
-  const std::string about =
-      DescribeStore(engine, loading) + "\n" + DescribeData(spec) +
-      "\nstratabench " + strata::kVersion + ", seed " + std::to_string(seed) +
-      ", " + std::to_string(spec.value_bytes) + " bytes, " +
-      std::to_string(spec.compressibility) + "\n";
+  const std::string about = Format(
+      "{}\n{}\nstratabench {}, seed {}, {} bytes, {}\n",
+      DescribeStore(engine, loading), DescribeData(spec), strata::kVersion,
+      seed, spec.value_bytes, std::to_string(spec.compressibility));
   const std::string directory = JoinPath(
       parent, engine + "-" + std::to_string(std::hash<std::string>()(about)));
   std::error_code ignored;  // the load reports it
@@ -140,9 +144,10 @@ StatusOr<DataSet> DataSet::Open(const std::string& parent,
       Env::Posix()->Open(JoinPath(directory, "about"), OpenMode::kReadWrite);
   const Status locked = lock.ok() ? (*lock)->Lock() : lock.status();
   if (locked.ok()) return DataSet(directory, *std::move(lock));
-  return locked.WithMessage("cannot use the data set " + directory + ": " +
-                            locked.message() +
-                            "; wait for the run that uses it, or remove it");
+  return locked.WithMessage(
+      Format("cannot use the data set {}: {}; wait for the run that uses it, "
+             "or remove it",
+             directory, locked.message()));
 }
 
 StatusOr<StoreOptions> DataSet::ForRound(StoreOptions store, bool writes,
@@ -157,9 +162,9 @@ StatusOr<StoreOptions> DataSet::ForRound(StoreOptions store, bool writes,
   ASSIGN_OR_RETURN(const uint64_t free, Env::Posix()->FreeBytes(directory_));
   if (const uint64_t needed = AllocatedBytes(original) + kReservedBytes;
       free < needed) {
-    return ResourceExhaustedError("a copy of the data set needs " +
-                                  FormatBytes(needed) +
-                                  " in --dir; free some space");
+    return ResourceExhaustedError(
+        Format("a copy of the data set needs {} in --dir; free some space",
+               FormatBytes(needed)));
   }
   monitor->Show("copying");
   RETURN_IF_ERROR(CopyStore(original, store.directory, *monitor));

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "bench/commands/disk_probe.h"
 #include "bench/commands/experiment.h"
@@ -52,11 +53,10 @@ StatusOr<Report> MeasureDisk(const Context& context,
     return std::vector{std::move(measurement)};
   };
   Report report{
-      .title = "stratabench: disk " + options.directory,
+      .title = Format("stratabench: disk {}", options.directory),
       .settings = {
-          {"rounds", std::to_string(options.rounds) + " of " +
-                         DurationText(options.duration) +
-                         "; every round must meet every criterion"},
+          {"rounds", Format("{} of {}; every round must meet every criterion",
+                            options.rounds, DurationText(options.duration))},
           {"log sync",
            "an overwrite of the next 2,300 bytes of a filled file, as in a "
            "member's log, and fdatasync"},

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/random.h"
 #include "bench/measure/clock.h"
 #include "bench/measure/format.h"
@@ -102,7 +103,7 @@ class DiskProbe {
 Check LatencyCheck(const std::string& what, uint64_t nanoseconds,
                    double limit_ms, std::string reason) {
   const auto observed = static_cast<double>(nanoseconds);
-  return {what + " under " + FormatNumber(limit_ms) + " ms",
+  return {Format("{} under {} ms", what, FormatNumber(limit_ms)),
           FormatLatency(observed), observed < limit_ms * 1e6, std::move(reason),
           observed};
 }
@@ -153,7 +154,8 @@ StatusOr<Measurement> ProbeDisk(File* file, const FileSystem& file_system,
   const double bandwidth =
       static_cast<double>(bulk.operations() * kBulkBytes) / 1e6 / bulk_seconds;
   AddLatencyMetrics(&result);
-  for (Metric& metric : result.metrics) metric.name = "log sync " + metric.name;
+  for (Metric& metric : result.metrics)
+    metric.name = Format("log sync {}", metric.name);
   result.metrics.push_back({"bulk writes", "MB/s", bandwidth, Better::kHigher});
   result.checks = DiskChecks(result.all.latency(), commits.latency(),
                              fio.latency(), bandwidth, file_system);

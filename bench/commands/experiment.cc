@@ -48,14 +48,14 @@ Status CheckWritable(const std::string& flag, const std::string& path) {
   if (path.empty()) return Status::Ok();
   std::error_code ignored;
   if (std::filesystem::is_directory(path, ignored)) {
-    return InvalidArgumentError(flag + " " + path +
-                                " is a directory; name a file");
+    return InvalidArgumentError(
+        Format("{} {} is a directory; name a file", flag, path));
   }
   if (access(path.c_str(), W_OK) == 0) return Status::Ok();
   const std::string parent =
       (std::filesystem::path(path).parent_path() / ".").string();
   if (errno == ENOENT && access(parent.c_str(), W_OK) == 0) return Status::Ok();
-  return ErrnoError("cannot write " + flag + " " + path, errno);
+  return ErrnoError(Format("cannot write {} {}", flag, path), errno);
 }
 
 // Writes in place, so that the path may be a pipe or a device.
@@ -63,7 +63,8 @@ Status WriteOutput(const std::string& path, const std::string& content) {
   std::ofstream file(path, std::ios::binary);
   file << content;
   file.close();
-  return file.good() ? Status::Ok() : ErrnoError("cannot write " + path, errno);
+  return file.good() ? Status::Ok()
+                     : ErrnoError(Format("cannot write {}", path), errno);
 }
 
 // Keeps the measurements so far, if there are any. `rounds` is "2 of 5".
@@ -77,7 +78,7 @@ Status EndEarly(const Status& cause, const std::string& rounds, bool partial,
   note.append(": these results are only of the ").append(rounds);
   note.append(" rounds that were complete");
   if (partial) note.append(", and of the finished steps of the next");
-  note.append(failed ? ". The error: " + cause.message() : ".");
+  note.append(failed ? Format(". The error: {}", cause.message()) : ".");
   report->conclusions.insert(report->conclusions.begin(), note);
   return Status::Ok();
 }
@@ -137,7 +138,7 @@ Status RunExperiment(const Context& context, const std::vector<Trial>& trials,
       Status stop = monitor.CheckInterrupt();
       if (stop.ok()) stop = measurements.status().WithContext(trial.name);
       if (!stop.ok()) {
-        return EndEarly(stop, std::to_string(started - 1) + " of " + total,
+        return EndEarly(stop, Format("{} of {}", started - 1, total),
                         report->measurements.size() > before, report);
       }
       for (Measurement& measurement : *measurements) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "bench/measure/process_stat.h"
 
@@ -25,7 +26,7 @@ StatusOr<bool> StaysInMemory(const std::string& directory) {
   RETURN_IF_ERROR(file->Sync());
   file->DropCache(0);
   const int fd = open(path.c_str(), O_RDWR | O_CLOEXEC);
-  if (fd < 0) return ErrnoError("cannot open " + path, errno);
+  if (fd < 0) return ErrnoError(Format("cannot open {}", path), errno);
   void* const pages = mmap(nullptr, bytes, PROT_READ, MAP_SHARED, fd, 0);
   std::array<unsigned char, kPages> resident = {};
   const bool known =
@@ -34,7 +35,7 @@ StatusOr<bool> StaysInMemory(const std::string& directory) {
   if (pages != MAP_FAILED) munmap(pages, bytes);
   close(fd);
   if (!known)
-    return ErrnoError("cannot tell whether " + directory + " is in memory",
+    return ErrnoError(Format("cannot tell whether {} is in memory", directory),
                       error);
   return std::ranges::all_of(
       resident, [](unsigned char page) { return (page & 1) != 0; });

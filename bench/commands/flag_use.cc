@@ -1,5 +1,6 @@
 #include "bench/commands/flag_use.h"
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace strata::bench {
@@ -18,9 +19,9 @@ Status FlagUse::RefuseUnused() const {
   for (const line::Flag& flag : flags_->all()) {
     if (!flag.given || used_.contains(flag.name)) continue;
     return InvalidArgumentError(
-        "--" + flag.name +
-        " has no effect on these workloads and targets; remove it, or see " +
-        Quoted(flag.group) + " in --help");
+        Format("--{} has no effect on these workloads and targets; remove it, "
+               "or see {} in --help",
+               flag.name, Quoted(flag.group)));
   }
   return Status::Ok();
 }

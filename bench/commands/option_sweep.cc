@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/commands/option_workloads.h"
@@ -108,8 +109,9 @@ Trial OptionTrial(const OptionWorkload& workload, const OptionChoice& choice,
     });
     return std::vector{std::move(result)};
   };
-  return {
-      .name = workload.name + " " + choice.label, .run = run, .in_child = true};
+  return {.name = Format("{} {}", workload.name, choice.label),
+          .run = run,
+          .in_child = true};
 }
 
 // Leaves out a workload that cannot run here, with a conclusion that says why.
@@ -128,9 +130,10 @@ StatusOr<std::vector<OptionWorkload>> SelectWorkloads(
   const uint64_t locked =
       3 * records.bytes() + 200 * records.all.size() + (1 << 20);
   if (locking == workloads.end() || CanLockMemory(locked)) return workloads;
-  const std::string why =
-      "mlock: not measured, because this process may not lock " +
-      FormatBytes(locked) + "; raise the limit with 'ulimit -l'";
+  const std::string why = Format(
+      "mlock: not measured, because this process may not lock {}; raise the "
+      "limit with 'ulimit -l'",
+      FormatBytes(locked));
   if (workloads.size() == 1) return FailedPreconditionError(why);
   report->conclusions.push_back(why + ".");
   workloads.erase(locking);
@@ -156,8 +159,8 @@ Status CheckForMisspelledOption(const std::vector<std::string>& arguments) {
     std::error_code ignored;
     const std::string hint = text::DidYouMean(argument, names);
     if (hint.empty() || std::filesystem::exists(argument, ignored)) continue;
-    return NotFoundError(Quoted(argument) +
-                         " is neither a workload nor a file" + hint);
+    return NotFoundError(Format("{} is neither a workload nor a file{}",
+                                Quoted(argument), hint));
   }
   return Status::Ok();
 }
@@ -169,9 +172,9 @@ StatusOr<Report> SweepOptions(const Context& context,
   const std::vector<std::string> names = NamesIn(context.arguments);
   if (const auto other = std::ranges::find_if_not(names, IsOptionWorkload);
       other != names.end()) {
-    return InvalidArgumentError(Quoted(*other) +
-                                " is not the workload of an option; sweep it "
-                                "in a run of its own");
+    return InvalidArgumentError(Format(
+        "{} is not the workload of an option; sweep it in a run of its own",
+        Quoted(*other)));
   }
   const RunOptions& options = flags.options;
   const bool has_data = context.flags->Given("data");
@@ -190,18 +193,18 @@ StatusOr<Report> SweepOptions(const Context& context,
                            .row_limit = options.drive.duration,
                            .seed = options.drive.seed,
                            .monitor = context.monitor};
-  Report report{.title = "stratabench: sweep of " + Join(names, ", "),
+  Report report{.title = Format("stratabench: sweep of {}", Join(names, ", ")),
                 .settings = flags.DescribeStorage()};
   report.settings.insert(
       report.settings.end(),
-      {{"rounds", std::to_string(options.rounds) +
-                      ", interleaved; each changes one option, and its first "
-                      "column is the default; all reads are verified"},
+      {{"rounds", Format("{}, interleaved; each changes one option, and its "
+                         "first column is the default; all reads are verified",
+                         options.rounds)},
        {"engine", DescribeStore("strata", round.options)},
-       {"records", DescribeRecords(records) +
-                       (has_data ? "" : "; generated from JSON") +
-                       "; times are means for each seek, or else for each "
-                       "record, also in a range or a scan"}});
+       {"records", Format("{}{}; times are means for each seek, or else for "
+                          "each record, also in a range or a scan",
+                          DescribeRecords(records),
+                          has_data ? "" : "; generated from JSON")}});
   ASSIGN_OR_RETURN(const auto workloads,
                    SelectWorkloads(names, records, &report));
   std::vector<Trial> trials;

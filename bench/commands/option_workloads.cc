@@ -5,6 +5,7 @@
 #include <cctype>
 #include <span>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "bench/measure/format.h"
 #include "bench/report/summary.h"
@@ -40,7 +41,7 @@ OptionChoice OfBtree(const std::string& name, const std::string& value,
   return {.label = value,
           .tuning = {{name, value}},
           .flags = flag + "=" + value,
-          .code = "btree." + field + " = " + in_code,
+          .code = Format("btree.{} = {}", field, in_code),
           .option = {field, value}};
 }
 
@@ -110,9 +111,8 @@ Effects EffectsOf(const OptionWorkload& workload, const TargetSummary& choice,
     if (ours == nullptr || theirs == nullptr || theirs->median() == 0) continue;
     const bool gains = IsAlwaysLower(*ours, *theirs);
     if (!gains && !IsAlwaysLower(*theirs, *ours)) continue;
-    const std::string text = "'" + row + "' to " +
-                             FormatNumber(ours->median() / theirs->median()) +
-                             "×";
+    const std::string text = Format(
+        "'{}' to {}×", row, FormatNumber(ours->median() / theirs->median()));
     if (!(gains ? Beats(*ours, *theirs, comparisons)
                 : Beats(*theirs, *ours, comparisons))) {
       effects.unsure.push_back(text);
@@ -129,21 +129,23 @@ Effects EffectsOf(const OptionWorkload& workload, const TargetSummary& choice,
 std::string Describe(const std::string& label, const Effects& effects) {
   std::vector<std::string> clauses;
   if (!effects.gains.empty()) {
-    clauses.push_back("lowers " + Join(effects.gains, ", "));
+    clauses.push_back(Format("lowers {}", Join(effects.gains, ", ")));
   }
   if (!effects.costs.empty()) {
-    clauses.push_back("raises " + Join(effects.costs, ", "));
+    clauses.push_back(Format("raises {}", Join(effects.costs, ", ")));
   }
   std::string text;
   if (!clauses.empty()) {
-    text = " The value " + label + " " + Join(clauses, ", but ") + ".";
+    text = Format(" The value {} {}.", label, Join(clauses, ", but "));
   }
   if (!effects.unsure.empty()) {
-    text += " More --rounds would show whether " + label + " really changes " +
-            Join(effects.unsure, ", ") + ".";
+    text += Format(" More --rounds would show whether {} really changes {}.",
+                   label, Join(effects.unsure, ", "));
   }
-  return text.empty() ? " The difference to " + label +
-                            " is within the noise, or less than a tenth."
+  return text.empty() ? Format(
+                            " The difference to {} is within the noise, or "
+                            "less than a tenth.",
+                            label)
                       : text;
 }
 
@@ -168,9 +170,10 @@ void AddSettings(std::span<const OptionChoice* const> choices,
   }
   lines->insert(
       lines->end(),
-      {"    stratad  " + Join(flags, " "), "    C++      " + Join(code, " "),
-       "    Python   strata.open(path, " + Join(python, ", ") + ")",
-       "    C        {" + Join(c, ", ") + ", NULL}"});
+      {Format("    stratad  {}", Join(flags, " ")),
+       "    C++      " + Join(code, " "),
+       Format("    Python   strata.open(path, {})", Join(python, ", ")),
+       Format("    C        {{{}, NULL}}", Join(c, ", "))});
 }
 
 // Returns the choice to use, or null for the default. REQUIRES: the targets are
@@ -193,11 +196,12 @@ const OptionChoice* Advise(const OptionWorkload& workload,
     reasons = " One round cannot tell a difference from noise.";
   }
   const std::string condition =
-      workload.condition.empty() ? "" : " if " + workload.condition;
-  lines->push_back(workload.name + ": " +
-                   (best == 0 ? "keep the default, " + targets[0].name
-                              : "set it to " + targets[best].name + condition) +
-                   "." + reasons);
+      workload.condition.empty() ? "" : Format(" if {}", workload.condition);
+  lines->push_back(Format(
+      "{}: {}.{}", workload.name,
+      best == 0 ? Format("keep the default, {}", targets[0].name)
+                : Format("set it to {}{}", targets[best].name, condition),
+      reasons));
   return best == 0 ? nullptr : &workload.choices[best];
 }
 
@@ -210,19 +214,21 @@ std::vector<OptionWorkload> OptionWorkloads(const Records& records) {
   const std::string kept =
       std::to_string(std::clamp<size_t>(records.all.size() / 4, 2, 10'000));
   std::vector<OptionWorkload> all = WorkloadsOfTheFile();
-  all.insert(all.begin(), {"compaction",
-                           {"disk-edited", "edit", "written"},
-                           {{"none"},
-                            {.label = kept + " revisions",
-                             .tuning = {{"keep-revisions", kept}},
-                             .flags = "--auto-compaction-mode=revision "
-                                      "--auto-compaction-retention=" +
-                                      kept,
-                             .code = "auto_compaction.keep_revisions = " + kept,
-                             .option = {"keep_revisions", kept}}},
-                           "you need no older history; that number is only an "
-                           "example, so choose your own",
-                           /*compacts=*/false});
+  all.insert(
+      all.begin(),
+      {"compaction",
+       {"disk-edited", "edit", "written"},
+       {{"none"},
+        {.label = Format("{} revisions", kept),
+         .tuning = {{"keep-revisions", kept}},
+         .flags = Format(
+             "--auto-compaction-mode=revision --auto-compaction-retention={}",
+             kept),
+         .code = Format("auto_compaction.keep_revisions = {}", kept),
+         .option = {"keep_revisions", kept}}},
+       "you need no older history; that number is only an "
+       "example, so choose your own",
+       /*compacts=*/false});
   all.push_back(
       {"compression",
        {"disk", "disk-edited", "written", "get-first", "scan-first", "edit"},
@@ -240,7 +246,7 @@ std::vector<OptionWorkload> OptionWorkloads(const Records& records) {
                   {.label = limit,
                    .tuning = {{"index-value-bytes", limit}},
                    .flags = "--index-value-bytes=" + limit,
-                   .code = "index_value_bytes = " + limit,
+                   .code = Format("index_value_bytes = {}", limit),
                    .option = {"index_value_bytes", limit}}}});
   all.push_back({"backend",
                  {"disk-edited", "written", "edit", "get-first", "scan-first"},

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/commands/scratch_directory.h"
@@ -47,7 +48,7 @@ std::string RunNotes(const RunExtension& extension) {
   std::string text = "Workloads:\n\n";
   const auto add = [&text](std::string name, const std::string& about) {
     name.resize(std::max<size_t>(name.size(), 16), ' ');
-    text += "    " + name + "  " + about + "\n";
+    text += Format("    {}  {}\n", name, about);
   };
   add("ycsb", "ycsb-a to ycsb-f");
   for (const WorkloadSpec& spec : BuiltInWorkloads()) {
@@ -67,13 +68,14 @@ class RunCommand {
     command->flags.Group("Embedded engines");
     command->flags
         .Add("engine", &engines_,
-             "The engines to compare: " + Join(StoreNames(), ", ") + ", or all")
+             Format("The engines to compare: {}, or all",
+                    Join(StoreNames(), ", ")))
         ->words = StoreNames();
     command->flags
         .Add("rows", &suite_.rows,
-             "For the workload embedded: rows of its table, or the groups " +
-                 Join(SuiteRows::Groups(), ", ") +
-                 ". For history: shapes and reads")
+             Format("For the workload embedded: rows of its table, or the "
+                    "groups {}. For history: shapes and reads",
+                    Join(SuiteRows::Groups(), ", ")))
         ->words = SuiteRows::Groups();
     AddDataFlags(&command->flags, "embedded and history", &data_,
                  &data_fields_);
@@ -93,7 +95,8 @@ class RunCommand {
     for (const CustomWorkload& custom : extension_.workloads) {
       if (std::ranges::count(context.arguments, custom.name) == 0) continue;
       if (context.arguments.size() > 1) {
-        return InvalidArgumentError(custom.name + " must be the only workload");
+        return InvalidArgumentError(
+            Format("{} must be the only workload", custom.name));
       }
       if (custom.run) return custom.run(context, flags_.options);
       return custom.run_engines(
@@ -120,8 +123,9 @@ class RunCommand {
          text::ParseList(Lower(Join(engines_, ",")))) {
       if (name == "all") return known;
       if (std::ranges::count(known, name) == 0) {
-        return InvalidArgumentError("--engine: unknown engine " + Quoted(name) +
-                                    "; choose from " + Join(known, ", "));
+        return InvalidArgumentError(
+            Format("--engine: unknown engine {}; choose from {}", Quoted(name),
+                   Join(known, ", ")));
       }
       if (std::ranges::count(engines, name) == 0) engines.push_back(name);
     }
@@ -156,8 +160,8 @@ class RunCommand {
   StatusOr<Report> MeasureData(const Context& context) const {
     const std::string name = EmbeddedSuiteSpec().name;
     if (context.arguments != std::vector{name}) {
-      return InvalidArgumentError("--data is only for 'run " + name +
-                                  "' and 'run history'");
+      return InvalidArgumentError(
+          Format("--data is only for 'run {}' and 'run history'", name));
     }
     ASSIGN_OR_RETURN(const auto engines, Engines(/*other_targets=*/false));
     RETURN_IF_ERROR(flags_.UseTuning(engines, context.flags));
@@ -175,7 +179,7 @@ class RunCommand {
     StoreOptions store = flags_.StoreOptionsIn(scratch->path());
     store.row_bytes = records.bytes() / records.all.size();
     if (low) low->Tune(&store);
-    Report report{.title = "stratabench: " + name,
+    Report report{.title = Format("stratabench: {}", name),
                   .settings = flags_.DescribeStorage()};
     report.settings.push_back(flags_.DescribeRounds());
     std::vector<Trial> trials;
@@ -216,8 +220,9 @@ class RunCommand {
     const bool runs_suite = suite != workloads.end();
     context.flags->Use({"engine"});
     if (runs_suite) context.flags->Use({"rows", "cgroup"});
-    Report report{.title = "stratabench: " + Join(context.arguments, ", "),
-                  .settings = {flags_.DescribeRounds()}};
+    Report report{
+        .title = Format("stratabench: {}", Join(context.arguments, ", ")),
+        .settings = {flags_.DescribeRounds()}};
     std::vector<Setting>& settings = report.settings;
     std::unique_ptr<ScratchDirectory> scratch;
     StoreOptions store;

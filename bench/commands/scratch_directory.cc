@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "bench/measure/format.h"
 
 namespace strata::bench {
@@ -14,17 +15,17 @@ StatusOr<std::unique_ptr<ScratchDirectory>> ScratchDirectory::Create(
     return InvalidArgumentError("the directory name is empty");
   std::string path = JoinPath(parent, "stratabench-XXXXXX");
   if (mkdtemp(path.data()) == nullptr) {
-    const Status error = ErrnoError("cannot work in " + parent, errno);
-    return error.WithMessage(error.message() +
-                             "; name a writable directory that exists");
+    const Status error = ErrnoError(Format("cannot work in {}", parent), errno);
+    return error.WithMessage(
+        Format("{}; name a writable directory that exists", error.message()));
   }
   std::unique_ptr<ScratchDirectory> scratch(new ScratchDirectory(path));
   ASSIGN_OR_RETURN(const uint64_t free, Env::Posix()->FreeBytes(path));
   if (free < needed_bytes) {
-    return ResourceExhaustedError(parent + " has " + FormatBytes(free) +
-                                  " free, and this run needs " +
-                                  FormatBytes(needed_bytes) +
-                                  "; free some space, or make the run smaller");
+    return ResourceExhaustedError(
+        Format("{} has {} free, and this run needs {}; free some space, or "
+               "make the run smaller",
+               parent, FormatBytes(free), FormatBytes(needed_bytes)));
   }
   return scratch;
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/commands/experiment.h"
@@ -101,10 +102,9 @@ class SweepCommand {
     }
     if (const auto foreign = std::ranges::find_if(variations_, is_foreign);
         foreign != variations_.end()) {
-      return InvalidArgumentError("--vary " + foreign->option +
-                                  " has no effect on " + engine_ +
-                                  "; change --engine, or choose from " +
-                                  Join(OptionNames(engine_), ", "));
+      return InvalidArgumentError(Format(
+          "--vary {} has no effect on {}; change --engine, or choose from {}",
+          foreign->option, engine_, Join(OptionNames(engine_), ", ")));
     }
     StatusOr<Report> measured = Measure(context);
     if (measured.status().code() == Code::kNotFound) {
@@ -145,16 +145,16 @@ class SweepCommand {
     if (metric_.empty() || std::ranges::count(names, metric_) > 0) {
       return Status::Ok();
     }
-    return InvalidArgumentError("--metric: " + spec.name + " has no metric " +
-                                Quoted(metric_) + "; choose from " +
-                                Join(names, ", "));
+    return InvalidArgumentError(
+        Format("--metric: {} has no metric {}; choose from {}", spec.name,
+               Quoted(metric_), Join(names, ", ")));
   }
 
   void AddTrials(const WorkloadSpec& workload, const StoreOptions& base,
                  Monitor* monitor, std::vector<Trial>* trials) const {
     for (const Variation& variation : variations_) {
       WorkloadSpec spec = workload;
-      spec.name += " by " + variation.option;
+      spec.name += Format(" by {}", variation.option);
       for (const std::string& value : variation.values) {
         StoreOptions store = base;
         store.tuning.push_back({variation.option, value});
@@ -173,9 +173,9 @@ class SweepCommand {
                      ScratchDirectory::Create(flags_.options.directory,
                                               flags_.SpaceNeeded(workloads)));
     const StoreOptions store = flags_.StoreOptionsIn(scratch->path());
-    Report report{
-        .title = "stratabench: sweep of " + Join(context.arguments, ", "),
-        .settings = flags_.DescribeStorage()};
+    Report report{.title = Format("stratabench: sweep of {}",
+                                  Join(context.arguments, ", ")),
+                  .settings = flags_.DescribeStorage()};
     report.settings.push_back(flags_.DescribeRounds());
     report.settings.push_back({"engine", DescribeStore(engine_, store)});
     std::vector<Trial> trials;

@@ -10,6 +10,7 @@
 #include "base/byte_size.h"
 #include "base/cli/strings.h"
 #include "base/env.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/commands/data_set.h"
@@ -54,10 +55,10 @@ StatusOr<std::vector<WorkloadSpec>> FindWorkloads(const std::string& name) {
     names.emplace_back("ycsb");
     names.emplace_back("db_bench");
     const std::string hint = text::DidYouMean(name, names);
-    return NotFoundError(Quoted(name) + " is neither a workload nor a file" +
-                         (hint.empty()
-                              ? "; 'stratabench run --help' lists the workloads"
-                              : hint));
+    return NotFoundError(
+        Format("{} is neither a workload nor a file{}", Quoted(name),
+               hint.empty() ? "; 'stratabench run --help' lists the workloads"
+                            : hint));
   }
   ASSIGN_OR_RETURN(const std::string bytes,
                    ReadFile(Env::Posix(), name, 1 << 20));
@@ -90,7 +91,7 @@ Trial DrivenTrial(const TargetSpec& target, const WorkloadSpec& spec,
                      RunRound(target, spec, seeded, monitor));
     return std::vector{std::move(measurement)};
   };
-  return {.name = spec.name + " on " + target.name,
+  return {.name = Format("{} on {}", spec.name, target.name),
           .run = run,
           .in_child = target.in_child};
 }
@@ -106,8 +107,8 @@ void WorkloadFlags::AddTo(line::Flags* flags) {
   flags->Add("sync", &sync_, "Sync every write before it returns");
   flags->AddCustom(
       "set", "",
-      "NAME=VALUE: an option of an engine; may be repeated. Names: " +
-          Join(AllOptionNames(), ", "),
+      Format("NAME=VALUE: an option of an engine; may be repeated. Names: {}",
+             Join(AllOptionNames(), ", ")),
       [this](const std::string& text) {
         ASSIGN_OR_RETURN(const Setting option, SplitSetting(text));
         tuning_.push_back(option);
@@ -179,8 +180,8 @@ void WorkloadFlags::AddWorkloadGroup(line::Flags* flags) {
   };
   const std::vector<std::string> distributions(kDistributionNames.begin(),
                                                kDistributionNames.end());
-  add_field("distribution", "Of keys: " + Join(distributions, ", "))->words =
-      distributions;
+  add_field("distribution", Format("Of keys: {}", Join(distributions, ", ")))
+      ->words = distributions;
   add_field("compressibility",
             "The part of a value that compression can remove, such as 50%");
   add_field("batch", "Changes in one write");
@@ -243,9 +244,9 @@ StatusOr<std::vector<WorkloadSpec>> WorkloadFlags::Workloads(
       if (spec.concurrency == 0) spec.concurrency = concurrency;
       RETURN_IF_ERROR(Override(&spec).WithContext(spec.name));
       if (std::ranges::count(all, spec.name, &WorkloadSpec::name) > 0) {
-        return InvalidArgumentError("two workloads have the name " +
-                                    Quoted(spec.name) +
-                                    "; remove or rename one");
+        return InvalidArgumentError(
+            Format("two workloads have the name {}; remove or rename one",
+                   Quoted(spec.name)));
       }
       for (const std::string& warning : spec.warnings)
         *context.err << ForTerminal(warning) << "\n";
@@ -281,9 +282,9 @@ Status WorkloadFlags::UseTuning(const std::vector<std::string>& engines,
     };
     if (std::ranges::any_of(engines, has_it)) continue;
     return InvalidArgumentError(
-        "--set " + option.name +
-        " has no effect, because no engine of this run has that option; remove "
-        "it, or change --engine");
+        Format("--set {} has no effect, because no engine of this run has that "
+               "option; remove it, or change --engine",
+               option.name));
   }
   return Status::Ok();
 }
@@ -304,7 +305,7 @@ Trial WorkloadFlags::MakeEngineTrial(const std::string& engine,
                                      Monitor* monitor) const {
   store.sync = store.sync || spec.sync;
   store.row_bytes = spec.key_bytes + spec.value_bytes;
-  return {.name = spec.name + " on " + name,
+  return {.name = Format("{} on {}", spec.name, name),
           .run =
               [=, this](int round) {
                 return RunEngineRound(engine, name, store, spec, round,
@@ -354,22 +355,22 @@ Setting WorkloadFlags::DescribeRounds() const {
   const DriveOptions& drive = options.drive;
   const std::string load =
       drive.rate == 0 ? "closed loop"
-                      : FormatNumber(static_cast<double>(drive.rate)) +
-                            " ops/s, corrected for coordinated omission";
-  return {"rounds", std::to_string(options.rounds) +
-                        ", interleaved; timed workloads run for " +
-                        DurationText(drive.duration) + " after a warm-up of " +
-                        DurationText(drive.warm_up) + "; " + load + "; seed " +
-                        std::to_string(drive.seed) +
-                        "; all reads are verified"};
+                      : Format("{} ops/s, corrected for coordinated omission",
+                               FormatNumber(static_cast<double>(drive.rate)));
+  return {"rounds",
+          Format("{}, interleaved; timed workloads run for {} after a warm-up "
+                 "of {}; {}; seed {}; all reads are verified",
+                 options.rounds, DurationText(drive.duration),
+                 DurationText(drive.warm_up), load, drive.seed)};
 }
 
 std::vector<Setting> WorkloadFlags::DescribeStorage() const {
   std::error_code ignored;
   std::vector<Setting> settings = {
       {"directory",
-       std::filesystem::canonical(options.directory, ignored).string() + " (" +
-           MountOf(options.directory).type + ")"},
+       Format("{} ({})",
+              std::filesystem::canonical(options.directory, ignored).string(),
+              MountOf(options.directory).type)},
       {"durability",
        sync_ ? "every engine syncs each write before it returns"
              : "no engine syncs a write before it returns, unless the "
@@ -379,9 +380,9 @@ std::vector<Setting> WorkloadFlags::DescribeStorage() const {
     settings.push_back({"data", "loaded once, and copied for writers"});
   if (options.memory_limit_bytes != 0) {
     settings.push_back(
-        {"memory", "engines start with a cold cache; a limit of " +
-                       FormatBytes(options.memory_limit_bytes) +
-                       ", including the page cache"});
+        {"memory", Format("engines start with a cold cache; a limit of {}, "
+                          "including the page cache",
+                          FormatBytes(options.memory_limit_bytes))});
   } else if (cold_cache_) {
     settings.push_back({"memory", "engines start with a cold cache"});
   }
@@ -391,9 +392,9 @@ std::vector<Setting> WorkloadFlags::DescribeStorage() const {
 void AddDataFlags(line::Flags* flags, const std::string& workloads,
                   std::string* path, RecordFields* fields) {
   flags->Add("data", path,
-             "For " + workloads +
-                 ": use these records, which are JSON Lines, CSV with a "
-                 "header, or a folder");
+             Format("For {}: use these records, which are JSON Lines, CSV with "
+                    "a header, or a folder",
+                    workloads));
   flags->Add("data-key", &fields->key,
              "The field of --data that is the key (default: key, id, or the "
              "first)");

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "bench/driver/phase_runner.h"
 #include "bench/measure/format.h"
 
@@ -150,7 +151,7 @@ void AddRateResults(uint64_t rate, const PhaseResult& run,
   measurement->series.push_back({"service time", run.tally.service});
   measurement->checks.push_back(
       {.name = "reaches 90% of --rate",
-       .observed = FormatNumber(reached) + " ops/s",
+       .observed = Format("{} ops/s", FormatNumber(reached)),
        .passed = reached >= 0.9 * static_cast<double>(rate),
        .reason = "Otherwise the backlog grows, and latency grows with "
                  "--duration. Lower --rate, or raise --concurrency.",

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "bench/measure/format.h"
 
 namespace strata::bench {
@@ -126,10 +127,10 @@ class PhaseRunner {
     const bool counted = spec_.operations > 0 || spec_.one_pass;
     const double part = std::max(elapsed / Seconds(phase_.end - phase_.start),
                                  counted ? done / static_cast<double>(all) : 0);
-    round_.monitor->Show(
-        (warming_up_ ? "warming up" : activity_) + ", " +
-        std::to_string(std::min(100, static_cast<int>(part * 100))) + "%, " +
-        FormatNumber(done / elapsed) + " ops/s");
+    round_.monitor->Show(Format("{}, {}%, {} ops/s",
+                                warming_up_ ? "warming up" : activity_,
+                                std::min(100, static_cast<int>(part * 100)),
+                                FormatNumber(done / elapsed)));
   }
 
   void Sample() {

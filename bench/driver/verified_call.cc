@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace strata::bench {
@@ -63,9 +64,9 @@ void VerifiedCall::Row(std::string_view found, std::string_view value) {
   const std::optional<uint32_t> number = dataset_->NumberOf(found);
   if (!number.has_value() || rows_.size() == limit ||
       (kind == Kind::kGet && found != key)) {
-    wrong_ =
-        DataLossError("wrong result: a read of " + QuotedShort(key) +
-                      " returned the unexpected key " + QuotedShort(found));
+    wrong_ = DataLossError(
+        Format("wrong result: a read of {} returned the unexpected key {}",
+               QuotedShort(key), QuotedShort(found)));
     return;
   }
   const std::optional<uint32_t> version = dataset_->VersionOf(*number, value);
@@ -124,8 +125,8 @@ Status VerifiedCall::CheckRows() const {
 Status VerifiedCall::Wrong(int64_t number, std::string_view what) const {
   std::string name;
   dataset_->MakeKey(static_cast<uint32_t>(number), &name);
-  return DataLossError("wrong result: key " + QuotedShort(name) + " " +
-                       std::string(what));
+  return DataLossError(
+      Format("wrong result: key {} {}", QuotedShort(name), what));
 }
 
 }  // namespace strata::bench

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "base/random.h"
 #include "bench/engines/engines.h"
 #include "bench/engines/suite_data.h"
@@ -166,8 +167,8 @@ class EmbeddedSuite {
     if (written > 0) {
       runner_.Set(written_row, static_cast<double>(written) / puts);
     } else if (rows_.Wants(written_row)) {
-      notes_.push_back(written_row +
-                       " was skipped: Linux counts no writes in --dir.");
+      notes_.push_back(Format(
+          "{} was skipped: Linux counts no writes in --dir.", written_row));
     }
     return Status::Ok();
   }
@@ -221,8 +222,8 @@ class EmbeddedSuite {
       ASSIGN_OR_RETURN(const Duration busy,
                        AwaitQuiet(options_.directory, *monitor_));
       if (busy >= kLongestSettling)
-        notes_.push_back(engine_ +
-                         " was still writing two minutes after a load.");
+        notes_.push_back(
+            Format("{} was still writing two minutes after a load.", engine_));
       return Status::Ok();
     }));
     return SyncFiles(options_.directory, /*evict=*/false);
@@ -497,7 +498,7 @@ class EmbeddedSuite {
   }
 
   Status SkipLowMemory(const std::string& reason) {
-    notes_.push_back("scan-low-memory was skipped: " + reason + ".");
+    notes_.push_back(Format("scan-low-memory was skipped: {}.", reason));
     return Status::Ok();
   }
 
@@ -516,8 +517,9 @@ class EmbeddedSuite {
         shape.keys * (shape.key_bytes + shape.value_bytes) / 4;
     const uint64_t limit = quarter - quarter % (1 << 20);
     if (limit < kMinLimitBytes) {
-      return SkipLowMemory("the limit would be less than " +
-                           FormatBytes(kMinLimitBytes) + "; raise --keys");
+      return SkipLowMemory(
+          Format("the limit would be less than {}; raise --keys",
+                 FormatBytes(kMinLimitBytes)));
     }
     monitor_->Show("scan-low-memory");
     RETURN_IF_ERROR(StartOver(shape));
@@ -534,7 +536,8 @@ class EmbeddedSuite {
       return nanoseconds.status();
     // An engine that does not fit in the limit must not end the whole run.
     if (!nanoseconds.ok()) {
-      return SkipLowMemory(engine_ + ": " + nanoseconds.status().message());
+      return SkipLowMemory(
+          Format("{}: {}", engine_, nanoseconds.status().message()));
     }
     runner_.Set("scan-low-memory", std::stod(*nanoseconds) / 1e9);
     runner_.Set("memory-limit", static_cast<double>(limit));
@@ -579,15 +582,16 @@ bool IsSuite(const WorkloadSpec& spec) {
 
 std::string DescribeEmbeddedSuite(const WorkloadSpec& spec,
                                   const SuiteOptions& suite) {
-  return FormatNumber(static_cast<double>(spec.keys)) + " keys of " +
-         FormatBytes(spec.key_bytes) + ", values of " +
-         FormatBytes(spec.value_bytes) + ", " +
-         (suite.json_values
-              ? "JSON"
-              : FormatNumber(spec.compressibility * 100) + "% compressible") +
-         "; batches of " + std::to_string(spec.batch) +
-         "; means for each key or seek; only put-sync and create sync each "
-         "write, and the other writes include Open and Close";
+  return Format(
+      "{} keys of {}, values of {}, {}; batches of {}; means for each key or "
+      "seek; only put-sync and create sync each write, and the other writes "
+      "include Open and Close",
+      FormatNumber(static_cast<double>(spec.keys)), FormatBytes(spec.key_bytes),
+      FormatBytes(spec.value_bytes),
+      suite.json_values ? "JSON"
+                        : Format("{}% compressible",
+                                 FormatNumber(spec.compressibility * 100)),
+      spec.batch);
 }
 
 uint64_t SuiteSpaceNeeded(const WorkloadSpec& spec, const SuiteOptions& suite) {

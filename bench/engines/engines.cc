@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/engines/peer_options.h"
@@ -44,8 +45,9 @@ class EmbeddedSession : public TargetSession {
     if (call->kind == Call::Kind::kWrite) {
       if (!*disk_full_) return store_->Write(call->changes);
       return ResourceExhaustedError(
-          "less than " + FormatBytes(kReservedBytes) +
-          " is left in --dir; free some space, or use a shorter --duration");
+          Format("less than {} is left in --dir; free some space, or use a "
+                 "shorter --duration",
+                 FormatBytes(kReservedBytes)));
     }
     if (call->kind == Call::Kind::kScan) {
       return reader_->Scan(
@@ -187,8 +189,9 @@ Status CheckOption(const Setting& option) {
     return engine.starts_with("strata") ? CheckStrataOption(option)
                                         : CheckPeerOption(engine, option);
   }
-  return InvalidArgumentError("unknown option " + Quoted(option.name) +
-                              "; choose from " + Join(AllOptionNames(), ", "));
+  return InvalidArgumentError(Format("unknown option {}; choose from {}",
+                                     Quoted(option.name),
+                                     Join(AllOptionNames(), ", ")));
 }
 
 StatusOr<std::unique_ptr<Store>> OpenStore(const std::string& engine,
@@ -213,23 +216,22 @@ std::string DescribeStore(const std::string& engine,
   if (engine == "leveldb") return DescribeLevelDb(options);
   if (engine == "rocksdb") return DescribeRocksDb(options);
   if (engine == "rocksdb-history") {
-    return DescribeRocksDb(options) +
-           ", keeps history by user-defined timestamps";
+    return Format("{}, keeps history by user-defined timestamps",
+                  DescribeRocksDb(options));
   }
   if (engine == "lmdb") return DescribeLmdb(options);
   if (engine == "sqlite") return DescribeSqlite(options);
   const bool zstd = IsCompressed(engine);
   const size_t dash = engine.find('-');
-  std::string text =
-      std::string("Strata ") + strata::kVersion + ", " +
-      (zstd || dash == std::string::npos ? "btree" : engine.substr(dash + 1)) +
-      " backend, durability " + (options.sync ? "kEachWrite" : "kNone") +
-      ", keeps history" + (zstd ? ", zstd compression" : "");
+  std::string text = Format(
+      "Strata {}, {} backend, durability {}, keeps history{}", strata::kVersion,
+      zstd || dash == std::string::npos ? "btree" : engine.substr(dash + 1),
+      options.sync ? "kEachWrite" : "kNone", zstd ? ", zstd compression" : "");
   const StoreOptions own = OwnOptions(engine, options);
   for (const Setting& option : own.tuning) {
-    text += ", " + option.name + "=" + option.value;
+    text += Format(", {}={}", option.name, option.value);
   }
-  return text + ", built with assertions, as always";
+  return Format("{}, built with assertions, as always", text);
 }
 
 Status SyncFiles(const std::string& directory, bool evict) {

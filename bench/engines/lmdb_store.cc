@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/format.h"
 #include "bench/engines/lmdb_env.h"
 #include "bench/engines/peer_options.h"
 #include "bench/engines/store.h"
@@ -127,13 +128,12 @@ StatusOr<std::unique_ptr<Store>> OpenLmdb(const StoreOptions& options) {
 
 std::string DescribeLmdb(const StoreOptions& options) {
   const PeerOptions peer = PeerOptionsOf("lmdb", options);
-  return "LMDB " + std::to_string(MDB_VERSION_MAJOR) + "." +
-         std::to_string(MDB_VERSION_MINOR) + "." +
-         std::to_string(MDB_VERSION_PATCH) +
-         (options.sync ? ", synced commits" : ", MDB_NOSYNC") +
-         (peer.write_map ? ", MDB_WRITEMAP, a sync at close" : "") +
-         (peer.read_ahead ? "" : ", MDB_NORDAHEAD") +
-         DescribeAssertions("liblmdb", ": Assertion '");
+  return Format("LMDB {}.{}.{}{}{}{}{}", MDB_VERSION_MAJOR, MDB_VERSION_MINOR,
+                MDB_VERSION_PATCH,
+                options.sync ? ", synced commits" : ", MDB_NOSYNC",
+                peer.write_map ? ", MDB_WRITEMAP, a sync at close" : "",
+                peer.read_ahead ? "" : ", MDB_NORDAHEAD",
+                DescribeAssertions("liblmdb", ": Assertion '"));
 }
 
 }  // namespace strata::bench

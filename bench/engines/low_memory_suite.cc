@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "base/random.h"
 #include "bench/engines/engines.h"
 #include "bench/engines/records_access.h"
@@ -107,10 +108,12 @@ StatusOr<double> RangeFloor(const StoredRecords& records,
 
 std::string LowMemorySuite::Describe(const Records& records) const {
   const StoredRecords stored(&records, kDataPerMemory * limit_bytes);
-  return FormatNumber(static_cast<double>(stored.size())) + " records, " +
-         FormatBytes(stored.size() * stored.row_bytes()) + " in all, with " +
-         FormatBytes(limit_bytes) + " of memory; copies of " +
-         DescribeRecords(records) + "; means for each get or range";
+  return Format(
+      "{} records, {} in all, with {} of memory; copies of {}; means for each "
+      "get or range",
+      FormatNumber(static_cast<double>(stored.size())),
+      FormatBytes(stored.size() * stored.row_bytes()), FormatBytes(limit_bytes),
+      DescribeRecords(records));
 }
 
 uint64_t LowMemorySuite::SpaceNeeded(const Records& records,
@@ -132,7 +135,7 @@ void LowMemorySuite::Tune(StoreOptions* options) const {
 StatusOr<Measurement> LowMemorySuite::Run(RecordsRound round) const {
   Measurement result{.target = round.engine, .workload = "embedded"};
   const auto skip = [&result](const std::string& reason) {
-    result.notes.push_back("low-memory was skipped: " + reason + ".");
+    result.notes.push_back(Format("low-memory was skipped: {}.", reason));
     return result;
   };
   if (cgroup.empty()) return skip("a memory limit needs --cgroup");
@@ -155,7 +158,7 @@ StatusOr<Measurement> LowMemorySuite::Run(RecordsRound round) const {
       [&] { return ReadWithinLimit(round, records, limit_bytes, &runner); },
       cgroup, limit_bytes);
   if (read.code() == Code::kDataLoss) return read;
-  if (!read.ok()) return skip(round.engine + ": " + read.message());
+  if (!read.ok()) return skip(Format("{}: {}", round.engine, read.message()));
   // Other pages for each engine, because the disk may have a cache.
   ASSIGN_OR_RETURN(
       const double floor_seconds,

@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "bench/engines/peer_options.h"
 #include "bench/engines/store.h"
@@ -271,13 +272,12 @@ std::string DescribeLsm(const std::string& name, int major, int minor,
   const std::map<std::string, std::string> compressions = {
       {"none", "no"}, {"snappy", "Snappy"}, {"lz4", "LZ4"}, {"zstd", "zstd"}};
   const PeerOptions peer = PeerOptionsOf(Lower(name), options);
-  std::string text = name + " " + std::to_string(major) + "." +
-                     std::to_string(minor) + ", " +
-                     compressions.at(peer.compression) +
-                     " compression, sync=" + (options.sync ? "true" : "false");
+  std::string text = Format("{} {}.{}, {} compression, sync={}", name, major,
+                            minor, compressions.at(peer.compression),
+                            options.sync ? "true" : "false");
   if (peer.bloom_bits != 0) text += ", Bloom filters";
   if (peer.bloom_bits != 0 && peer.bloom_bits != 10)
-    text += " of " + std::to_string(peer.bloom_bits) + " bits per key";
+    text += Format(" of {} bits per key", peer.bloom_bits);
   for (const auto& [what, bytes] :
        {std::pair{", a cache of ", peer.cache_bytes},
         {", a write buffer of ", peer.write_buffer_bytes},
@@ -287,7 +287,7 @@ std::string DescribeLsm(const std::string& name, int major, int minor,
   }
   if (peer.compaction == "universal") text += ", universal compaction";
   if (peer.background_jobs != 0)
-    text += ", " + std::to_string(peer.background_jobs) + " background jobs";
+    text += Format(", {} background jobs", peer.background_jobs);
   return text;
 }
 

@@ -8,6 +8,7 @@
 #include "base/byte_size.h"
 #include "base/cli/flags.h"
 #include "base/env.h"
+#include "base/format.h"
 #include "bench/measure/format.h"
 #include "bench/workloads/workload_file.h"
 
@@ -43,8 +44,8 @@ void AddBounded(line::Flags* flags, const std::string& name, uint64_t* target,
     const auto shown = [size](uint64_t bound) {
       return size ? FormatBytes(bound) : std::to_string(bound);
     };
-    return InvalidArgumentError("must be from " + shown(low) + " to " +
-                                shown(high));
+    return InvalidArgumentError(
+        Format("must be from {} to {}", shown(low), shown(high)));
   });
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "base/random.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -399,17 +400,17 @@ Status ValidateRecordsRows(const std::vector<std::string>& rows) {
   }
   for (const std::string& row : rows) {
     if (std::ranges::count(known, row) > 0) continue;
-    return InvalidArgumentError("--data has no row " + Quoted(row) +
-                                "; choose from " + Join(known, ", "));
+    return InvalidArgumentError(Format("--data has no row {}; choose from {}",
+                                       Quoted(row), Join(known, ", ")));
   }
   return Status::Ok();
 }
 
 std::string DescribeRecordsSuite(const Records& records) {
-  return DescribeRecords(records) +
-         "; means for each record or seek; each read copies its value once; "
-         "only put-sync and put-sync-8 sync; load and edit include Open and "
-         "Close";
+  return Format(
+      "{}; means for each record or seek; each read copies its value once; "
+      "only put-sync and put-sync-8 sync; load and edit include Open and Close",
+      DescribeRecords(records));
 }
 
 uint64_t RecordsSpaceNeeded(const Records& records) {

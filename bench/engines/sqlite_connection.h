@@ -9,6 +9,7 @@
 #include <string_view>
 #include <variant>
 
+#include "base/format.h"
 #include "base/status.h"
 #include "bench/engines/peer_options.h"
 #include "bench/engines/store.h"
@@ -108,7 +109,7 @@ class SqliteConnection {
 
  private:
   Status Error() const {
-    return InternalError(std::string("SQLite: ") + sqlite3_errmsg(db_));
+    return InternalError(Format("SQLite: {}", sqlite3_errmsg(db_)));
   }
 
   sqlite3* db_ = nullptr;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "bench/engines/peer_options.h"
 #include "bench/engines/sqlite_connection.h"
@@ -115,8 +116,8 @@ StatusOr<std::unique_ptr<Store>> OpenSqlite(const StoreOptions& options) {
 
 std::string DescribeSqlite(const StoreOptions& options) {
   std::string text =
-      std::string("SQLite ") + sqlite3_libversion() +
-      ", journal_mode=WAL, synchronous=" + (options.sync ? "FULL" : "OFF");
+      Format("SQLite {}, journal_mode=WAL, synchronous={}",
+             sqlite3_libversion(), options.sync ? "FULL" : "OFF");
   const PeerOptions peer = PeerOptionsOf("sqlite", options);
   const bool same = peer.cache_bytes == peer.mmap_bytes;
   for (const auto& [what, bytes] :

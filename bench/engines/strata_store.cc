@@ -6,6 +6,7 @@
 
 #include "base/byte_size.h"
 #include "base/cli/flags.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/workloads/workload_file.h"
@@ -23,7 +24,7 @@ void AddEnumOption(line::Flags* flags, const std::string& name, Enum* target,
       *target = static_cast<Enum>(i);
       return Status::Ok();
     }
-    return InvalidArgumentError("expected one of " + Join(words, ","));
+    return InvalidArgumentError(Format("expected one of {}", Join(words, ",")));
   });
 }
 
@@ -66,8 +67,9 @@ Status SetStrataOption(const Setting& option, DbOptions* options) {
   line::Flags flags = TunableOptions(options);
   line::Flag* const flag = flags.Find(option.name);
   if (flag == nullptr) {
-    return InvalidArgumentError("unknown option " + Quoted(option.name) +
-                                "; choose from " + Join(flags.Names(), ", "));
+    return InvalidArgumentError(Format("unknown option {}; choose from {}",
+                                       Quoted(option.name),
+                                       Join(flags.Names(), ", ")));
   }
   Status status = flag->SetAsPflag(option.value);
   const uint32_t page_bytes = options->btree.page_size;

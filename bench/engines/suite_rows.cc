@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 
@@ -86,8 +87,8 @@ Status SuiteRows::Validate(const std::vector<std::string>& names) {
   for (const SuiteRow& row : kSuiteRows) known.emplace_back(row.name);
   for (const std::string& name : names) {
     if (std::ranges::count(known, name) > 0) continue;
-    return InvalidArgumentError("unknown row " + Quoted(name) +
-                                "; choose from " + Join(known, ", "));
+    return InvalidArgumentError(Format("unknown row {}; choose from {}",
+                                       Quoted(name), Join(known, ", ")));
   }
   return Status::Ok();
 }

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/commands/scratch_directory.h"
@@ -41,8 +42,8 @@ constexpr HistoryEngine kHistoryEngines[] = {
 Status CheckNames(const NameList& given, const NameList& known) {
   for (const std::string& name : given) {
     if (name == "all" || std::ranges::count(known, name) > 0) continue;
-    return InvalidArgumentError("history has no " + Quoted(name) +
-                                "; choose from " + Join(known, ", "));
+    return InvalidArgumentError(Format("history has no {}; choose from {}",
+                                       Quoted(name), Join(known, ", ")));
   }
   return Status::Ok();
 }
@@ -67,8 +68,9 @@ Status CheckHistoryKeys(const Records& records) {
     const std::string& key = record.key;
     if (key.size() <= kLongest && !key.contains('\0')) continue;
     return InvalidArgumentError(
-        "--data: history needs keys of at most " + std::to_string(kLongest) +
-        " bytes, without a zero byte; choose another --data-key");
+        Format("--data: history needs keys of at most {} bytes, without a zero "
+               "byte; choose another --data-key",
+               kLongest));
   }
   return Status::Ok();
 }
@@ -97,21 +99,20 @@ class HistoryCommand {
     store.tuning.insert(store.tuning.begin(),
                         {"sqlite.checkpoint-size", "4MiB"});
     Report report{.title = "stratabench: history"};
-    report.settings.push_back({"method",
-                               "CPU time of all threads; no write is synced; "
-                               "all reads are verified; seed " +
-                                   std::to_string(options_.drive.seed)});
+    report.settings.push_back(
+        {"method", Format("CPU time of all threads; no write is synced; all "
+                          "reads are verified; seed {}",
+                          options_.drive.seed)});
     for (const HistoryEngine& engine : engines) {
       report.settings.push_back(
-          {engine.name,
-           DescribeStore(engine.library, store) + "; " + engine.about});
+          {engine.name, Format("{}; {}", DescribeStore(engine.library, store),
+                               engine.about)});
     }
     std::vector<Trial> trials;
     for (const HistoryShape& shape : shapes) {
       report.settings.push_back(
-          {shape.name, std::to_string(shape.changes) + " changes, " +
-                           std::to_string(shape.keys) + " keys, values of " +
-                           std::to_string(shape.value_bytes) + " B"});
+          {shape.name, Format("{} changes, {} keys, values of {} B",
+                              shape.changes, shape.keys, shape.value_bytes)});
       for (const HistoryEngine& engine : engines) {
         const auto run = [&](const std::string& directory, int round) {
           return RunTrial(engine, shape, store, directory, round);
@@ -154,8 +155,8 @@ class HistoryCommand {
   StatusOr<std::vector<HistoryShape>> Shapes() {
     const uint64_t changes = Changes(), quarter = (changes + 3) / 4;
     if (changes > kMaxChanges) {
-      return InvalidArgumentError("--operations must be at most " +
-                                  std::to_string(kMaxChanges));
+      return InvalidArgumentError(
+          Format("--operations must be at most {}", kMaxChanges));
     }
     std::vector<HistoryShape> shapes = {
         {"deep", changes, Keys(std::min<uint64_t>(quarter, 1000)), 770},

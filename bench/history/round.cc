@@ -5,6 +5,7 @@
 #include <memory>
 #include <span>
 
+#include "base/format.h"
 #include "bench/engines/engines.h"
 #include "bench/engines/suite_reads.h"
 #include "bench/history/block_floor.h"
@@ -165,7 +166,7 @@ class HistorySuite {
       model_.SetTime(at, committed_micros_);
       const int64_t left = model_.last_revision() - at;
       if (left % interval != 0 || at < interval) continue;
-      round_.monitor->Show("writing, " + std::to_string(left) + " left");
+      round_.monitor->Show(Format("writing, {} left", left));
       RETURN_IF_ERROR(store_->Checkpoint(
           {.compact_to = at - interval,
            .ended_versions = model_.EndedVersions(at - interval),

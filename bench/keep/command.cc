@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "bench/commands/experiment.h"
 #include "bench/keep/revert.h"
 #include "bench/keep/rounds.h"
@@ -45,10 +46,9 @@ line::Outcome RunKeepWorkload(const KeepWorkload& workload,
   const uint64_t writes =
       options.operations != 0 ? options.operations : workload.writes;
   const std::string name = workload.name;
-  Report report{.title = "stratabench: " + name};
-  report.settings.push_back({name, std::to_string(writes) + " writes, " +
-                                       std::to_string(keys) + " keys; " +
-                                       workload.method});
+  Report report{.title = Format("stratabench: {}", name)};
+  report.settings.push_back(
+      {name, Format("{} writes, {} keys; {}", writes, keys, workload.method)});
   std::vector<Trial> trials;
   for (const bool has_rule : {true, false}) {
     const char* const target =

@@ -12,6 +12,8 @@
 #include <cstring>
 #include <string_view>
 
+#include "base/format.h"
+
 namespace strata::bench {
 namespace {
 
@@ -65,10 +67,9 @@ StatusOr<std::string> RunInChild(
   int status = 0;
   while (waitpid(child, &status, 0) < 0 && errno == EINTR) continue;
   if (WIFSIGNALED(status)) {
-    return InternalError(
-        std::string("its process was ended by a signal: ") +
-        strsignal(WTERMSIG(status)) +
-        (WTERMSIG(status) == SIGKILL ? "; it may have run out of memory" : ""));
+    return InternalError(Format(
+        "its process was ended by a signal: {}{}", strsignal(WTERMSIG(status)),
+        WTERMSIG(status) == SIGKILL ? "; it may have run out of memory" : ""));
   }
   if (status != 0 || bytes.empty()) {
     return InternalError("its process exited without a result");

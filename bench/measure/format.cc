@@ -4,6 +4,8 @@
 #include <cstdio>
 #include <initializer_list>
 
+#include "base/format.h"
+
 namespace strata::bench {
 namespace {
 
@@ -11,7 +13,7 @@ std::string FormatScaled(double value, double factor,
                          std::initializer_list<const char*> units) {
   const char* const* unit = units.begin();
   for (; value >= factor && unit + 1 != units.end(); ++unit) value /= factor;
-  return FormatNumber(value) + " " + *unit;
+  return Format("{} {}", FormatNumber(value), *unit);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <fstream>
 
+#include "base/format.h"
 #include "bench/measure/child_process.h"
 
 namespace strata::bench {
@@ -16,7 +17,7 @@ namespace {
 // The file that holds the limit in a child of `parent`.
 StatusOr<std::string> LimitFileBelow(const std::string& parent) {
   if (access(parent.c_str(), W_OK) != 0) {
-    return ErrnoError("cannot create a cgroup in " + parent, errno);
+    return ErrnoError(Format("cannot create a cgroup in {}", parent), errno);
   }
   std::string v1 = "/memory.limit_in_bytes";
   if (access((parent + v1).c_str(), F_OK) == 0) return v1;
@@ -24,15 +25,16 @@ StatusOr<std::string> LimitFileBelow(const std::string& parent) {
   for (std::string name; controllers >> name;) {
     if (name == "memory") return std::string("/memory.max");
   }
-  return FailedPreconditionError(
-      parent + " is not a cgroup whose children have the memory controller");
+  return FailedPreconditionError(Format(
+      "{} is not a cgroup whose children have the memory controller", parent));
 }
 
 Status WriteControl(const std::string& path, uint64_t value) {
   std::ofstream file(path);
   file << value;
   file.close();
-  return file.good() ? Status::Ok() : ErrnoError("cannot write " + path, errno);
+  return file.good() ? Status::Ok()
+                     : ErrnoError(Format("cannot write {}", path), errno);
 }
 
 }  // namespace
@@ -46,7 +48,7 @@ StatusOr<std::unique_ptr<MemoryCgroup>> MemoryCgroup::Create(
   ASSIGN_OR_RETURN(const std::string limit_file, LimitFileBelow(parent));
   std::string path = parent + "/stratabench-XXXXXX";
   if (mkdtemp(path.data()) == nullptr)
-    return ErrnoError("cannot create a cgroup in " + parent, errno);
+    return ErrnoError(Format("cannot create a cgroup in {}", parent), errno);
   std::unique_ptr<MemoryCgroup> group(new MemoryCgroup(path));
   RETURN_IF_ERROR(WriteControl(path + limit_file, limit_bytes));
   return group;
@@ -71,7 +73,7 @@ StatusOr<std::string> RunWithMemoryLimit(
   ASSIGN_OR_RETURN(const auto group, MemoryCgroup::Create(parent, limit_bytes));
   const auto limited = [&]() -> StatusOr<std::string> {
     if (group->Join()) return work();
-    return ErrnoError("cannot join a cgroup in " + parent, errno);
+    return ErrnoError(Format("cannot join a cgroup in {}", parent), errno);
   };
   return RunInChild(limited, monitor);
 }

@@ -14,6 +14,8 @@
 #include <sstream>
 #include <thread>
 
+#include "base/format.h"
+
 namespace strata::bench {
 namespace {
 
@@ -151,10 +153,10 @@ std::string DescribeMachine() {
   uname(&name);
   double load = 0;
   getloadavg(&load, 1);
-  return TextIn("/proc/cpuinfo", "model name") + ", " +
-         std::to_string(std::thread::hardware_concurrency()) +
-         " cores, Linux " + name.release + ", load " +
-         std::to_string(load).substr(0, 4);
+  return Format("{}, {} cores, Linux {}, load {}",
+                TextIn("/proc/cpuinfo", "model name"),
+                std::thread::hardware_concurrency(), name.release,
+                std::to_string(load).substr(0, 4));
 }
 
 }  // namespace strata::bench

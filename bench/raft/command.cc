@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/format.h"
 #include "bench/commands/experiment.h"
 #include "bench/measure/format.h"
 #include "bench/raft/rounds.h"
@@ -17,8 +18,9 @@ using RaftWork = std::function<StatusOr<Measurement>(const RaftRound&)>;
 
 Trial RaftTrial(const RunOptions& options, const RaftRound& round,
                 const std::string& target, const RaftWork& work) {
-  const std::string workload = FormatBytes(round.command_bytes) + ", " +
-                               FormatNumber(round.in_flight) + " in flight";
+  const std::string workload =
+      Format("{}, {} in flight", FormatBytes(round.command_bytes),
+             FormatNumber(round.in_flight));
   const auto run = [=](const std::string& directory,
                        int) -> StatusOr<Measurement> {
     RaftRound placed = round;

@@ -3,6 +3,7 @@
 #include <future>
 #include <utility>
 
+#include "base/format.h"
 #include "bench/measure/clock.h"
 #include "bench/raft/rounds.h"
 #include "strata/raft.h"
@@ -79,8 +80,8 @@ class Proposer {
     if (!error_.ok()) return false;
     error_ = got.ok() ? round_.monitor->CheckInterrupt() : got.status();
     if (got.ok() && *got != std::to_string(++applied_))
-      error_ = InternalError("command " + std::to_string(applied_) +
-                             " got the result " + *got);
+      error_ =
+          InternalError(Format("command {} got the result {}", applied_, *got));
     const Clock::time_point now = Clock::now();
     if (!error_.ok() || now >= start_ + round_.drive.duration) return false;
     if (now >= start_) result_.all.Add(now - start_, now - began);

@@ -6,6 +6,7 @@
 #include <map>
 #include <vector>
 
+#include "base/format.h"
 #include "bench/measure/format.h"
 #include "bench/report/summary.h"
 #include "bench/report/svg_chart.h"
@@ -80,7 +81,7 @@ std::string ClassOf(const std::string& names) {
 }
 
 std::string TargetKey(const WorkloadSummary& workload, size_t index) {
-  return Element("span", ClassOf("key " + ColorClass(index)),
+  return Element("span", ClassOf(Format("key {}", ColorClass(index))),
                  HtmlEscaped(workload.targets[index].name));
 }
 
@@ -109,7 +110,7 @@ std::string Ranking(const WorkloadSummary& workload) {
                     ";width:" + percent(metric->max() - metric->min()) + "\"",
                 "");
     bars += TextElement("span", workload.targets[i].name) +
-            Element("div", ClassOf("track " + ColorClass(i)), bar) +
+            Element("div", ClassOf(Format("track {}", ColorClass(i))), bar) +
             TextElement("span", FormatNumber(metric->median()));
   }
   const char* const direction =
@@ -225,7 +226,7 @@ std::string CurveCharts(const WorkloadSummary& workload) {
   for (size_t i = 0; i < workload.targets.size(); ++i) {
     const TargetSummary& target = workload.targets[i];
     for (const Curve& curve : target.rounds.back()->curves) {
-      charts[curve.name + ", " + curve.unit + ", last round"].push_back(
+      charts[Format("{}, {}, last round", curve.name, curve.unit)].push_back(
           {target.name, i, curve.points});
     }
   }
@@ -243,9 +244,10 @@ std::string SeriesCharts(const WorkloadSummary& workload) {
     for (const Series& series : target.rounds[0]->series) {
       if (std::ranges::count(names, series.name) > 0) continue;
       names.push_back(series.name);
-      html += Element("details", "",
-                      TextElement("summary", "Charts for " + series.name) +
-                          Charts(workload, series.name));
+      html +=
+          Element("details", "",
+                  TextElement("summary", Format("Charts for {}", series.name)) +
+                      Charts(workload, series.name));
     }
   }
   return html;
@@ -296,13 +298,14 @@ std::string HtmlChecks(const WorkloadSummary& workload) {
   for (const TargetSummary& target : workload.targets) {
     for (const Check& check : target.checks) {
       const std::string verdict = check.passed ? "pass" : "fail";
-      html +=
-          Element("p", "",
-                  Element("b", ClassOf(verdict), verdict) + " " +
-                      HtmlEscaped((several ? target.name + ": " : "") +
-                                  check.name + ": " + check.observed + ". ") +
-                      TextElement("small",
-                                  several && check.passed ? "" : check.reason));
+      html += Element(
+          "p", "",
+          Format("{} {}{}", Element("b", ClassOf(verdict), verdict),
+                 HtmlEscaped(Format("{}{}: {}. ",
+                                    several ? target.name + ": " : "",
+                                    check.name, check.observed)),
+                 TextElement("small",
+                             several && check.passed ? "" : check.reason)));
     }
   }
   return html;
@@ -352,8 +355,8 @@ std::string HtmlReport(const Report& report) {
   return kPageStart + TextElement("title", report.title) + "\n<body>" +
          TextElement("h1", report.title) +
          Element("p", ClassOf("dim"),
-                 HtmlEscaped(report.date + " · " + report.machine)) +
-         Element("nav", "", links + "<a href=\"#method\">Method</a>") +
+                 HtmlEscaped(Format("{} · {}", report.date, report.machine))) +
+         Element("nav", "", Format("{}<a href=\"#method\">Method</a>", links)) +
          conclusions + sections + Method(report) + "</body></html>\n";
 }
 

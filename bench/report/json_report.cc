@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/cli/encoding.h"
+#include "base/format.h"
 #include "bench/report/summary.h"
 
 namespace strata::bench {
@@ -157,8 +158,8 @@ Measurement MeasurementFromJson(const ReportJson& json) {
 
 StatusOr<Report> ReportFromJson(const ReportJson& json) {
   if (!json.is_object() || json.value("format", "") != kJsonFormat) {
-    return InvalidArgumentError(std::string(kNotAReport) +
-                                "its format is not " + kJsonFormat);
+    return InvalidArgumentError(
+        Format("{}its format is not {}", kNotAReport, kJsonFormat));
   }
   Report report{.title = json.at("title"),
                 .command = json.at("command"),

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/cli/numbers.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 
@@ -113,9 +114,9 @@ std::string LoadDifference(const Report& a, const Report& b,
     second.push_back(syncs_b[0]);
   }
   const std::string in_a = OnlyIn(first, second), in_b = OnlyIn(second, first);
-  if (in_a.empty()) return in_b.empty() ? "" : "only B has " + in_b;
-  if (in_b.empty()) return "only A has " + in_a;
-  return "A has " + in_a + ", and B has " + in_b;
+  if (in_a.empty()) return in_b.empty() ? "" : Format("only B has {}", in_b);
+  if (in_b.empty()) return Format("only A has {}", in_a);
+  return Format("A has {}, and B has {}", in_a, in_b);
 }
 
 }  // namespace strata::bench

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <utility>
 
+#include "base/format.h"
 #include "bench/measure/format.h"
 #include "bench/measure/statistics.h"
 
@@ -81,7 +82,7 @@ double MetricSummary::min() const { return std::ranges::min(values); }
 double MetricSummary::max() const { return std::ranges::max(values); }
 
 std::string MetricSummary::Title() const {
-  return unit.empty() ? name : name + ", " + unit;
+  return unit.empty() ? name : Format("{}, {}", name, unit);
 }
 
 std::string MetricSummary::Spread() const {

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <cstdio>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace strata::bench {
@@ -67,8 +68,8 @@ class Scale {
 
 std::string SvgLabel(const std::string& x, const std::string& y,
                      const char* anchor, const std::string& text) {
-  return "<text x=\"" + x + "\" y=\"" + y + "\" text-anchor=\"" + anchor +
-         "\">" + HtmlEscaped(text) + "</text>";
+  return Format("<text x=\"{}\" y=\"{}\" text-anchor=\"{}\">{}</text>", x, y,
+                anchor, HtmlEscaped(text));
 }
 
 }  // namespace
@@ -106,26 +107,27 @@ std::string SvgChart(const std::string& title, const ChartAxis& x,
     return Coordinate(std::lerp(kPlotBottom, kPlotTop, up.Fraction(value)) +
                       offset);
   };
-  std::string svg = "<svg viewBox=\"0 0 380 220\" role=\"img\" aria-label=\"" +
-                    HtmlEscaped(title) + "\">";
+  std::string svg =
+      Format("<svg viewBox=\"0 0 380 220\" role=\"img\" aria-label=\"{}\">",
+             HtmlEscaped(title));
   std::string grid;
   for (const double tick : up.Ticks()) {
-    grid += "M" + Coordinate(kPlotLeft) + " " + y_of(tick) + "H" +
-            Coordinate(kPlotRight);
+    grid += Format("M{} {}H{}", Coordinate(kPlotLeft), y_of(tick),
+                   Coordinate(kPlotRight));
     svg += SvgLabel(Coordinate(kPlotLeft - 6), y_of(tick, 4), "end",
                     y.label(tick));
   }
   for (const double tick : across.Ticks()) {
-    grid += "M" + x_of(tick) + " " + Coordinate(kPlotTop) + "V" +
-            Coordinate(kPlotBottom);
+    grid += Format("M{} {}V{}", x_of(tick), Coordinate(kPlotTop),
+                   Coordinate(kPlotBottom));
     svg += SvgLabel(x_of(tick), Coordinate(kPlotBottom + 18), "middle",
                     x.label(tick));
   }
-  svg += "<path class=\"grid\" d=\"" + grid + "\"/>";
+  svg += Format("<path class=\"grid\" d=\"{}\"/>", grid);
   for (const ChartLine& line : lines) {
-    svg += "<polyline class=\"" + ColorClass(line.color) + "\" points=\"";
+    svg += Format("<polyline class=\"{}\" points=\"", ColorClass(line.color));
     for (const auto& point : line.points) {
-      svg += x_of(point.first) + "," + y_of(point.second) + " ";
+      svg += Format("{},{} ", x_of(point.first), y_of(point.second));
     }
     svg += "\"><title>" + HtmlEscaped(line.name) + "</title></polyline>";
   }

@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "base/cli/columns.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "bench/measure/format.h"
 #include "bench/report/summary.h"
@@ -134,13 +135,12 @@ void AddTimeline(const TargetSummary& target, std::vector<TextRow>* rows) {
     tails.push_back(static_cast<double>(p99));
   }
   rows->push_back({"  " + target.name, "ops/s", Bars(rates),
-                   "lowest " + FormatNumber(std::ranges::min(rates))});
+                   Format("lowest {}", FormatNumber(std::ranges::min(rates)))});
   rows->push_back(
-      {"  over " +
-           FormatNumber(std::round(step * static_cast<double>(complete))) +
-           " s",
+      {Format("  over {} s",
+              FormatNumber(std::round(step * static_cast<double>(complete)))),
        "p99", Bars(tails),
-       "highest " + FormatLatency(std::ranges::max(tails))});
+       Format("highest {}", FormatLatency(std::ranges::max(tails)))});
 }
 
 std::string TextTimelines(const WorkloadSummary& workload) {
@@ -157,8 +157,8 @@ std::string TextChecks(const WorkloadSummary& workload) {
   for (const TargetSummary& target : workload.targets) {
     for (const Check& check : target.checks) {
       text += Paragraph(check.passed ? "  pass  " : "  FAIL  ",
-                        (several ? target.name + ": " : "") + check.name +
-                            ": " + check.observed);
+                        Format("{}{}: {}", several ? target.name + ": " : "",
+                               check.name, check.observed));
       if (check.reason.empty() || (several && check.passed)) continue;
       text += Paragraph("        ", check.reason);
     }
@@ -220,7 +220,7 @@ std::string TextComparison(const std::vector<Comparison>& rows) {
   for (const Comparison& row : rows) {
     const auto& [before, after, uncertainty, p] = row.ratio;
     const std::string obstacle = Paragraph(
-        "", row.workload + ": no verdict, because " + row.obstacle + ".");
+        "", Format("{}: no verdict, because {}.", row.workload, row.obstacle));
     if (!row.obstacle.empty() && !obstacles.contains(obstacle))
       obstacles += obstacle;
     // It would be significant if it were the only row.
@@ -233,8 +233,8 @@ std::string TextComparison(const std::vector<Comparison>& rows) {
          before == 0 || !row.obstacle.empty() ? "-"
                                               : ChangeText(after / before),
          uncertainty.has_value()
-             ? ChangeText(after / before / *uncertainty) + " to " +
-                   ChangeText(after / before * *uncertainty)
+             ? Format("{} to {}", ChangeText(after / before / *uncertainty),
+                      ChangeText(after / before * *uncertainty))
              : "-",
          !row.tested() ? "-"
          : p < 0.001   ? "<0.001"

@@ -4,6 +4,7 @@
 #include <set>
 #include <span>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/measure/format.h"
@@ -33,7 +34,7 @@ std::string Winner(const std::vector<Contender>& ranked) {
   const Contender& best = ranked[0];
   const std::string& metric = best.metric->name;
   if (best.metric->better == Better::kNeither) {
-    return "no winner, because the table does not rank " + metric + ".";
+    return Format("no winner, because the table does not rank {}.", metric);
   }
   // The best was chosen after the fact, so every pair counts as a comparison.
   const size_t pairs = ranked.size() * (ranked.size() - 1) / 2;
@@ -43,34 +44,38 @@ std::string Winner(const std::vector<Contender>& ranked) {
   std::vector<std::string> overlapping, behind;
   for (const Contender& other : std::span(ranked).subspan(1)) {
     if (other.metric->values.size() < 2 || best.metric->values.size() < 2) {
-      return best.name + " had the best " + metric +
-             ", but one round cannot tell a difference from noise.";
+      return Format(
+          "{} had the best {}, but one round cannot tell a difference from "
+          "noise.",
+          best.name, metric);
     }
     if (Beats(*best.metric, *other.metric, pairs)) continue;
     std::string name = other.name;
     if (best.median() != 0) {
-      name += " (" + FormatNumber(other.median() / best.median()) + "×)";
+      name += Format(" ({}×)", FormatNumber(other.median() / best.median()));
     }
     (IsBetterInEachRound(*best.metric, *other.metric) ? behind : overlapping)
         .push_back(std::move(name));
   }
   if (!overlapping.empty()) {
-    return "no winner. " + best.name + " had the best median " + metric +
-           ", but the difference to " + Join(overlapping, ", ") +
-           " is within the noise. More --rounds may decide it.";
+    return Format(
+        "no winner. {} had the best median {}, but the difference to {} is "
+        "within the noise. More --rounds may decide it.",
+        best.name, metric, Join(overlapping, ", "));
   }
   if (!behind.empty()) {
-    return best.name + " had the best " + metric +
-           " in every round, but these are too few to rule out that " +
-           Join(behind, ", ") + " lost by chance. More --rounds may decide it.";
+    return Format(
+        "{} had the best {} in every round, but these are too few to rule out "
+        "that {} lost by chance. More --rounds may decide it.",
+        best.name, metric, Join(behind, ", "));
   }
   const Contender& second = ranked[1];
   const std::string ratio =
       second.median() == 0
           ? ""
-          : ", with " + FormatNumber(best.median() / second.median()) +
-                " times that of " + second.name;
-  return best.name + " wins in " + metric + ratio + ".";
+          : Format(", with {} times that of {}",
+                   FormatNumber(best.median() / second.median()), second.name);
+  return Format("{} wins in {}{}.", best.name, metric, ratio);
 }
 
 bool IsSelected(const std::string& metric, const TargetSummary& target,
@@ -127,12 +132,13 @@ void CompareWorkload(const WorkloadSummary& before,
       if (other == nullptr || !IsSelected(metric.name, a, selection)) continue;
       Comparison& row = rows->emplace_back(CompareMetric(metric, *other));
       row.workload = before.name;
-      row.target = a.name == b->name ? a.name : a.name + " to " + b->name;
+      row.target =
+          a.name == b->name ? a.name : Format("{} to {}", a.name, b->name);
       if (CountsDifferently(metric.name, a, *b))
         row.obstacle =
             "only one run counts the writes and space of deferred compactions";
       if (!load_difference.empty())
-        row.obstacle = "the load differs: " + load_difference;
+        row.obstacle = Format("the load differs: {}", load_difference);
       if (row.obstacle.empty()) continue;
       row.ratio = {row.ratio.first, row.ratio.second};
       row.verdict = Verdict::kNotComparable;
@@ -151,8 +157,10 @@ Status CheckMetricNames(const std::vector<std::string>& names,
   }
   for (const std::string& name : names) {
     if (known.contains(Lower(name))) continue;
-    return InvalidArgumentError("--metric: the second report has no metric " +
-                                Quoted(name) + "; name a row of its tables");
+    return InvalidArgumentError(
+        Format("--metric: the second report has no metric {}; name a row of "
+               "its tables",
+               Quoted(name)));
   }
   return Status::Ok();
 }
@@ -183,9 +191,10 @@ void AddWinners(const std::string& metric, Report* report) {
                                                    : one.median();
     });
     report->conclusions.push_back(
-        workload.name + ": " +
-        (ranked.size() < 2 ? Quoted(name) + " is not a metric of its table."
-                           : Winner(ranked)));
+        Format("{}: {}", workload.name,
+               ranked.size() < 2
+                   ? Format("{} is not a metric of its table.", Quoted(name))
+                   : Winner(ranked)));
   }
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/env.h"
+#include "base/format.h"
 #include "base/posix/pipes.h"
 #include "base/text.h"
 #include "bench/measure/format.h"
@@ -26,9 +27,9 @@ class RecordSet {
       return Status::Ok();
     }
     if ((read_bytes_ += key.size() + value.size()) > kMaxRecordsBytes) {
-      return InvalidArgumentError("there are more than " +
-                                  FormatBytes(kMaxRecordsBytes) +
-                                  " of records; use a part of them");
+      return InvalidArgumentError(
+          Format("there are more than {} of records; use a part of them",
+                 FormatBytes(kMaxRecordsBytes)));
     }
     records_.all.push_back({std::move(key), std::string(value)});
     return Status::Ok();
@@ -39,10 +40,10 @@ class RecordSet {
   StatusOr<Records> Take() {
     std::vector<DataRecord>& all = records_.all;
     if (all.empty()) {
-      return InvalidArgumentError("there is no record with a key of 1 to " +
-                                  std::to_string(kMaxRecordKeyBytes) +
-                                  " bytes and a value of 1 byte to " +
-                                  FormatBytes(kMaxRecordValueBytes));
+      return InvalidArgumentError(
+          Format("there is no record with a key of 1 to {} bytes and a value "
+                 "of 1 byte to {}",
+                 kMaxRecordKeyBytes, FormatBytes(kMaxRecordValueBytes)));
     }
     // A map would leave holes all over the heap. An engine in a forked process
     // would fill them, and be charged for copying their pages.
@@ -81,7 +82,8 @@ Status ReadFolderOfRecords(const std::string& path, RecordSet* records) {
                      ReadFile(Env::Posix(), entry, kMaxRecordValueBytes));
     RETURN_IF_ERROR(records->Add(entry.lexically_relative(path), bytes));
   }
-  return error ? ErrnoError("cannot list " + entry.string(), error.value())
+  return error ? ErrnoError(Format("cannot list {}", entry.string()),
+                            error.value())
                : Status::Ok();
 }
 
@@ -126,7 +128,7 @@ Status ReadFileOfRecords(const std::string& path, const RecordFields& fields,
   text::RowReader reader(&in, {.max_row_bytes = kMaxRecordsBytes});
   Status added = AddDataRows(&reader, fields, records);
   if (added.ok()) return added;
-  return added.WithContext("line " + std::to_string(reader.line()));
+  return added.WithContext(Format("line {}", reader.line()));
 }
 
 std::string CountOfRecords(uint64_t count) {
@@ -156,19 +158,21 @@ StatusOr<Records> ReadRecords(const std::string& path,
 
 std::string DescribeRecords(const Records& records) {
   const uint64_t size = records.all.size();
-  std::string text = CountOfRecords(size) + ", keys of " +
-                     FormatBytes(records.key_bytes / size) + ", values of " +
-                     FormatBytes(records.value_bytes / size);
+  std::string text =
+      Format("{}, keys of {}, values of {}", CountOfRecords(size),
+             FormatBytes(records.key_bytes / size),
+             FormatBytes(records.value_bytes / size));
   if (!records.key_field.empty()) {
-    text += "; the key is the field " + QuotedShort(records.key_field);
+    text += Format("; the key is the field {}", QuotedShort(records.key_field));
   }
   if (records.replaced > 0) {
-    text += "; replaced by a later one with the same key (see --data-key): " +
-            CountOfRecords(records.replaced);
+    text += Format(
+        "; replaced by a later one with the same key (see --data-key): {}",
+        CountOfRecords(records.replaced));
   }
   if (records.skipped > 0) {
-    text += "; skipped for an empty or too large key or value: " +
-            CountOfRecords(records.skipped);
+    text += Format("; skipped for an empty or too large key or value: {}",
+                   CountOfRecords(records.skipped));
   }
   return text;
 }

@@ -7,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "bench/measure/format.h"
 
@@ -16,9 +17,8 @@ namespace {
 Status RequireRange(const std::string& name, uint64_t value, uint64_t low,
                     uint64_t high) {
   if (value >= low && value <= high) return Status::Ok();
-  return InvalidArgumentError(name + " is " + std::to_string(value) +
-                              "; it must be from " + std::to_string(low) +
-                              " to " + std::to_string(high));
+  return InvalidArgumentError(
+      Format("{} is {}; it must be from {} to {}", name, value, low, high));
 }
 
 WorkloadSpec Mix(std::string name, std::string about, Distribution distribution,
@@ -104,8 +104,8 @@ void AddDbBenchWorkloads(std::vector<WorkloadSpec>* all) {
 // distributions "zipfian" and "latest", so those names must not return.
 std::string DescribeDistribution(const WorkloadSpec& spec) {
   const auto skew = [](double operations, const char* which, double keys) {
-    return FormatNumber(100 * operations) + "% on the " + which +
-           FormatNumber(100 * keys) + "%";
+    return Format("{}% on the {}{}%", FormatNumber(100 * operations), which,
+                  FormatNumber(100 * keys));
   };
   switch (spec.distribution) {
     case Distribution::kZipfian:
@@ -113,11 +113,11 @@ std::string DescribeDistribution(const WorkloadSpec& spec) {
     case Distribution::kLatest:
       return "skewed latest";
     case Distribution::kHotspot:
-      return "hotspot, " +
-             skew(spec.hotspot_operations, "oldest ", spec.hotspot_keys);
+      return Format("hotspot, {}", skew(spec.hotspot_operations, "oldest ",
+                                        spec.hotspot_keys));
     case Distribution::kExponential:
-      return "exponential, " + skew(spec.exponential_operations, "newest ",
-                                    spec.exponential_keys);
+      return Format("exponential, {}", skew(spec.exponential_operations,
+                                            "newest ", spec.exponential_keys));
     default:
       return std::string(
           kDistributionNames[static_cast<size_t>(spec.distribution)]);
@@ -130,19 +130,20 @@ const char* ZipfianSuffix(LengthDistribution lengths) {
 
 std::string DescribeValues(const WorkloadSpec& spec) {
   if (spec.varying_fields == 0) return FormatBytes(spec.value_bytes);
-  return std::to_string(spec.varying_fields) + " fields of " +
-         std::to_string(spec.min_field_bytes) + " to " +
-         FormatBytes(spec.value_bytes / spec.varying_fields) +
-         ZipfianSuffix(spec.field_lengths);
+  return Format("{} fields of {} to {}{}", spec.varying_fields,
+                spec.min_field_bytes,
+                FormatBytes(spec.value_bytes / spec.varying_fields),
+                ZipfianSuffix(spec.field_lengths));
 }
 
 std::string DescribeScanLength(const WorkloadSpec& spec) {
   if (spec.scan_length == 1) return "1 key";
-  std::string most = std::to_string(spec.scan_length) + " keys";
+  std::string most = Format("{} keys", spec.scan_length);
   if (spec.fixed_scan_length) return most;
-  return (spec.min_scan_length == 1 ? "up"
-                                    : std::to_string(spec.min_scan_length)) +
-         " to " + most + ZipfianSuffix(spec.scan_lengths);
+  return Format(
+      "{} to {}{}",
+      spec.min_scan_length == 1 ? "up" : std::to_string(spec.min_scan_length),
+      most, ZipfianSuffix(spec.scan_lengths));
 }
 
 }  // namespace
@@ -180,15 +181,17 @@ Status ValidateWorkload(const WorkloadSpec& spec) {
       RequireRange("concurrency", spec.concurrency, 1, kMaxConcurrency));
   if (spec.concurrency * spec.batch * spec.value_bytes > kMaxBytesInFlight) {
     return InvalidArgumentError(
-        "concurrency times batch times value-size exceeds " +
-        FormatBytes(kMaxBytesInFlight) + " of memory; lower one of them");
+        Format("concurrency times batch times value-size exceeds {} of memory; "
+               "lower one of them",
+               FormatBytes(kMaxBytesInFlight)));
   }
   const double sum =
       std::accumulate(spec.shares.begin(), spec.shares.end(), 0.0);
   if (std::abs(sum - 1) <= 0.011) return Status::Ok();  // 33% three times
   return InvalidArgumentError(
-      "the operations add up to " + FormatNumber(sum * 100) +
-      "%; they must add up to 100%, as in \"read: 95%\" and \"update: 5%\"");
+      Format("the operations add up to {}%; they must add up to 100%, as in "
+             "\"read: 95%\" and \"update: 5%\"",
+             FormatNumber(sum * 100)));
 }
 
 std::string DescribeData(const WorkloadSpec& spec) {
@@ -196,9 +199,10 @@ std::string DescribeData(const WorkloadSpec& spec) {
                      : spec.insert_order == InsertOrder::kHashed
                          ? "hashed inserts; "
                          : "ordered inserts; ";
-  return text + FormatNumber(static_cast<double>(spec.keys)) + " keys of " +
-         FormatBytes(spec.key_bytes) + ", values of " + DescribeValues(spec) +
-         ", " + FormatNumber(spec.compressibility * 100) + "% compressible";
+  return Format("{}{} keys of {}, values of {}, {}% compressible", text,
+                FormatNumber(static_cast<double>(spec.keys)),
+                FormatBytes(spec.key_bytes), DescribeValues(spec),
+                FormatNumber(spec.compressibility * 100));
 }
 
 std::string DescribeWorkload(const WorkloadSpec& spec) {
@@ -208,8 +212,8 @@ std::string DescribeWorkload(const WorkloadSpec& spec) {
     // A fill writes each key once, so it updates none.
     const bool fills = i == static_cast<size_t>(Operation::kUpdate) &&
                        spec.one_pass && !spec.preload;
-    text +=
-        (text.empty() ? "" : ", ") + FormatNumber(spec.shares[i] * 100) + "% ";
+    text += Format("{}{}% ", text.empty() ? "" : ", ",
+                   FormatNumber(spec.shares[i] * 100));
     text += fills ? "put" : kOperationNames[i];
   }
   text += "; ";
@@ -217,23 +221,23 @@ std::string DescribeWorkload(const WorkloadSpec& spec) {
   text.append("; ").append(DescribeData(spec));
   if (!spec.preload) text += "; starts empty";
   if (spec.share(Operation::kScan) > 0) {
-    text += std::string(spec.reverse ? "; descending" : ";") + " scans of " +
-            DescribeScanLength(spec);
+    text += Format("{} scans of {}", spec.reverse ? "; descending" : ";",
+                   DescribeScanLength(spec));
   }
-  if (spec.batch > 1) text += "; batches of " + std::to_string(spec.batch);
+  if (spec.batch > 1) text += Format("; batches of {}", spec.batch);
   if (spec.sync) text += "; every write is synced";
   if (spec.background_writer) text += "; one more thread writes";
-  text += "; " + std::to_string(spec.concurrency) + " in flight";
+  text += Format("; {} in flight", spec.concurrency);
   if (spec.rate > 0) {
-    text += "; " + FormatNumber(static_cast<double>(spec.rate)) +
-            " ops/s instead of a closed loop";
+    text += Format("; {} ops/s instead of a closed loop",
+                   FormatNumber(static_cast<double>(spec.rate)));
   }
   if (spec.time_limit > Duration::zero()) {
-    text += "; at most " + DurationText(spec.time_limit) + " of operations";
+    text += Format("; at most {} of operations", DurationText(spec.time_limit));
   }
   if (spec.operations > 0) {
-    text += "; " + FormatNumber(static_cast<double>(spec.operations)) +
-            " operations";
+    text += Format("; {} operations",
+                   FormatNumber(static_cast<double>(spec.operations)));
   } else if (spec.one_pass) {
     text += "; each key once";
   }

@@ -13,6 +13,7 @@
 #include "base/byte_size.h"
 #include "base/cli/encoding.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/workloads/properties.h"
@@ -63,13 +64,14 @@ Status UnknownField(const std::string& field) {
   for (const char* const flag :
        {"duration", "warm-up", "rate", "rounds", "engine", "seed", "dir"}) {
     if (field != flag) continue;
-    return InvalidArgumentError("is not part of a workload; use the flag --" +
-                                field);
+    return InvalidArgumentError(
+        Format("is not part of a workload; use the flag --{}", field));
   }
   const std::string hint = text::DidYouMean(field, FieldNames());
   return InvalidArgumentError(
-      "unknown setting" +
-      (hint.empty() ? "; choose from " + Join(FieldNames(), ", ") : hint));
+      Format("unknown setting{}",
+             hint.empty() ? Format("; choose from {}", Join(FieldNames(), ", "))
+                          : hint));
 }
 
 bool IsOperation(const std::string& field) {
@@ -227,10 +229,10 @@ Status SetWorkloadField(const std::string& field, const std::string& value,
     const auto found = std::ranges::find(kDistributionNames, Lower(value));
     if (found == kDistributionNames.end()) {
       return InvalidArgumentError(
-          "expected one of " +
-          Join(std::vector<std::string>(kDistributionNames.begin(),
-                                        kDistributionNames.end()),
-               ","));
+          Format("expected one of {}",
+                 Join(std::vector<std::string>(kDistributionNames.begin(),
+                                               kDistributionNames.end()),
+                      ",")));
     }
     spec->distribution =
         static_cast<Distribution>(found - kDistributionNames.begin());

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/measure/format.h"
@@ -127,8 +128,8 @@ class YcsbReader {
     spec_.min_scan_length = std::max<uint64_t>(spec_.min_scan_length, 1);
     NormalizeProportions();
     if (!ignored_.empty()) {
-      Warn("these properties have no meaning here, and are ignored: " +
-           Join(ignored_, ", "));
+      Warn(Format("these properties have no meaning here, and are ignored: {}",
+                  Join(ignored_, ", ")));
     }
     return Status::Ok();
   }
@@ -163,9 +164,10 @@ class YcsbReader {
     if (sum == 0) return;
     for (double& share : spec_.shares) share /= sum;
     if (sum > 0.989 && sum < 1.011) return;
-    Warn("the proportions add up to " + FormatNumber(sum) +
-         " and are scaled to 1; readproportion is 0.95 and updateproportion "
-         "0.05 unless the file sets them");
+    Warn(Format(
+        "the proportions add up to {} and are scaled to 1; readproportion is "
+        "0.95 and updateproportion 0.05 unless the file sets them",
+        FormatNumber(sum)));
   }
 
   // Only the values of YCSB's own properties are quoted, because those of a
@@ -175,11 +177,11 @@ class YcsbReader {
     const std::string nearest = known ? "" : text::Nearest(name, YcsbNames());
     ignored_.push_back(
         ToUtf8(known ? name + "=" + value : name) +
-        (nearest.empty() ? "" : " (did you mean " + nearest + "?)"));
+        (nearest.empty() ? "" : Format(" (did you mean {}?)", nearest)));
   }
 
   void Warn(const std::string& text) {
-    spec_.warnings.push_back("Warning: " + spec_.name + ": " + text + ".");
+    spec_.warnings.push_back(Format("Warning: {}: {}.", spec_.name, text));
   }
 
   WorkloadSpec& spec_;

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/cli/encoding.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -230,10 +231,10 @@ Status YamlFile::Error(int line, const std::string& what) const {
     const std::string_view wrong = YamlMistake(content);
     const bool near = i + 1 >= line || content.starts_with("//");
     if (!near || wrong.empty()) continue;
-    hint = "; line " + std::to_string(i) + " " + std::string(wrong);
+    hint = Format("; line {} {}", i, wrong);
   }
-  return InvalidArgumentError("line " + std::to_string(line) + ", " +
-                              Quoted(content) + ": " + what + hint);
+  return InvalidArgumentError(
+      Format("line {}, {}: {}{}", line, Quoted(content), what, hint));
 }
 
 StatusOr<YamlFile> ParseYaml(std::string_view bytes) {
@@ -250,10 +251,10 @@ StatusOr<YamlFile> ParseYaml(std::string_view bytes) {
   }
   if (const int line = FirstIgnoredLine(file.text); line != 0) {
     file.first_ignored_line = line;
-    file.warning = "line " + std::to_string(line) +
-                   " and all below it are ignored, because they are a second "
-                   "YAML document; remove the \"---\" or correct the "
-                   "indentation above it";
+    file.warning = Format(
+        "line {} and all below it are ignored, because they are a second YAML "
+        "document; remove the \"---\" or correct the indentation above it",
+        line);
   }
   return file;
 }

@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "base/cli/confirm.h"
 #include "base/cli/encoding.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "strata/client.h"
 
@@ -76,14 +77,14 @@ Status AsEtcdctl(const Status& status) {
   const std::string& message = status.message();
   if (status.code() == Code::kDeadlineExceeded ||
       status.reason() == Reason::kNoMemberAvailable) {
-    return status.WithMessage("context deadline exceeded (" + message + ")");
+    return status.WithMessage(
+        Format("context deadline exceeded ({})", message));
   }
   // etcd's clients recognize errors that begin with "etcdserver:", and report
   // others in gRPC's format.
   if (!message.starts_with("auth: ")) return status;
-  return status.WithMessage(
-      "rpc error: code = " + std::string(CodeName(status.code())) +
-      " desc = " + message);
+  return status.WithMessage(Format("rpc error: code = {} desc = {}",
+                                   CodeName(status.code()), message));
 }
 
 line::Outcome Confirm(const World& world, std::string_view question) {
@@ -93,8 +94,8 @@ line::Outcome Confirm(const World& world, std::string_view question) {
 line::Outcome SuggestUser(line::Outcome outcome) {
   const Status& status = outcome.status();
   if (status.reason() != Reason::kUserEmpty) return outcome;
-  return status.WithMessage(status.message() +
-                            "; authentication is enabled, so pass --user");
+  return status.WithMessage(Format(
+      "{}; authentication is enabled, so pass --user", status.message()));
 }
 
 StatusOr<std::string> Context::CallBytes(std::string_view method,
@@ -102,10 +103,9 @@ StatusOr<std::string> Context::CallBytes(std::string_view method,
                                          client::CallSettings settings) {
   if (request.size() > max_request_bytes) {
     return ResourceExhaustedError(
-               "rpc error: code = ResourceExhausted desc = trying to send "
-               "message larger than max (" +
-               std::to_string(request.size()) + " vs. " +
-               std::to_string(max_request_bytes) + ")")
+               Format("rpc error: code = ResourceExhausted desc = trying to "
+                      "send message larger than max ({} vs. {})",
+                      request.size(), max_request_bytes))
         .WithReason(Reason::kRequestTooLarge);
   }
   ASSIGN_OR_RETURN(client::Channel* const to, channel());

@@ -13,6 +13,7 @@
 #include "base/cli/outcome.h"
 #include "base/cli/strings.h"
 #include "base/env.h"
+#include "base/format.h"
 #include "base/loop.h"
 #include "base/status.h"
 #include "cmd/ctl/contexts.h"
@@ -118,8 +119,7 @@ StatusOr<Response> ParseResponse(std::string_view method,
                                  const std::string& bytes) {
   Response response;
   if (!response.ParseFromString(bytes)) {
-    return DataLossError("cannot decode the response as " +
-                         std::string(method));
+    return DataLossError(Format("cannot decode the response as {}", method));
   }
   return response;
 }

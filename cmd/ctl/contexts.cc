@@ -12,6 +12,7 @@
 
 #include "base/cli/encoding.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "cmd/common/yaml.h"
 
@@ -54,7 +55,7 @@ class ContextsReader {
 
  private:
   void Warn(const std::string& text) {
-    file_->warnings.push_back(file_->path + ": " + text);
+    file_->warnings.push_back(Format("{}: {}", file_->path, text));
   }
 
   // The entries of `map` without repeated keys.
@@ -65,8 +66,8 @@ class ContextsReader {
       if (keys.insert(entry.key).second) {
         entries.push_back(&entry);
       } else {
-        Warn("line " + std::to_string(entry.line) + " repeats the key " +
-             Quoted(entry.key) + "; using the first value");
+        Warn(Format("line {} repeats the key {}; using the first value",
+                    entry.line, Quoted(entry.key)));
       }
     }
     return entries;
@@ -79,12 +80,13 @@ class ContextsReader {
     if (!intended.empty() && yaml_.root.Find(intended) == nullptr &&
         (!entry.has_anchor || Lower(entry.key).starts_with("context"))) {
       return yaml_.Error(entry.line,
-                         "unknown key; did you mean " + intended + "?");
+                         Format("unknown key; did you mean {}?", intended));
     }
     if (!entry.has_anchor) {
-      Warn("line " + std::to_string(entry.line) + ": the key " +
-           Quoted(entry.key) +
-           " is unknown and ignored; the keys are current and contexts");
+      Warn(
+          Format("line {}: the key {} is unknown and ignored; the keys are "
+                 "current and contexts",
+                 entry.line, Quoted(entry.key)));
     }
     return Status::Ok();
   }
@@ -125,7 +127,7 @@ class ContextsReader {
     const StatusOr<std::string> value = option.AsFlagValue();
     if (!value.ok()) {
       return yaml_.Error(option.line,
-                         option.key + " " + value.status().message());
+                         Format("{} {}", option.key, value.status().message()));
     }
     const bool is_path =
         option.key == "cacert" || option.key == "cert" || option.key == "key";
@@ -169,13 +171,13 @@ Edit AddCurrent(const text::YamlFile& yaml, const std::string& name) {
   const std::string& text = yaml.text;
   const size_t at = yaml.root.offset;
   if (text[at] == '{') {
-    return {at + 1, 0, "\"current\": " + NameText(name, true) + ", "};
+    return {at + 1, 0, Format("\"current\": {}, ", NameText(name, true))};
   }
   const size_t indent = at - (text.rfind('\n', at) + 1);
   const bool crlf = text.contains("\r\n");
   return {at, 0,
-          "current: " + NameText(name, false) + (crlf ? "\r\n" : "\n") +
-              std::string(indent, ' ')};
+          Format("current: {}{}{}", NameText(name, false), crlf ? "\r\n" : "\n",
+                 std::string(indent, ' '))};
 }
 
 // The likely edit that makes `name` current. The caller verifies the result.
@@ -242,7 +244,7 @@ Status CopyPermissions(const std::string& from, const std::string& to) {
   if (stat(from.c_str(), &old) != 0) return Status::Ok();
   if (chown(to.c_str(), old.st_uid, old.st_gid) != 0 ||
       chmod(to.c_str(), old.st_mode & 07777) != 0) {
-    return ErrnoError("keep the owner and mode of " + from, errno);
+    return ErrnoError(Format("keep the owner and mode of {}", from), errno);
   }
   return Status::Ok();
 }
@@ -260,7 +262,7 @@ Status ReplaceFile(Env* env, const std::string& path,
   if (status.ok()) status = env->Rename(temporary, target);
   if (status.ok()) return env->SyncDir(DirName(target));
   env->Remove(temporary).IgnoreError();
-  return status.WithContext("cannot change " + path);
+  return status.WithContext(Format("cannot change {}", path));
 }
 
 }  // namespace
@@ -301,9 +303,9 @@ Status UseContext(Env* env, const ContextsFile& file, const std::string& name) {
   if (name == file.current) return Status::Ok();
   ASSIGN_OR_RETURN(std::string bytes, ReadFile(env, file.path, kFileBytesMax));
   if (text::IsWideText(bytes)) {
-    return FailedPreconditionError(file.path +
-                                   " is in UTF-16 or UTF-32 and was not "
-                                   "changed; save it as UTF-8");
+    return FailedPreconditionError(Format(
+        "{} is in UTF-16 or UTF-32 and was not changed; save it as UTF-8",
+        file.path));
   }
   ASSIGN_OR_RETURN(text::YamlFile yaml, text::ParseYaml(bytes));
   const Edit edit = SetCurrent(yaml, name);
@@ -313,8 +315,9 @@ Status UseContext(Env* env, const ContextsFile& file, const std::string& name) {
   bytes.replace(mark + edit.offset, edit.size, edit.text);
   if (!OnlyCurrentChanged(std::move(yaml), bytes, name)) {
     return FailedPreconditionError(
-        file.path + " was not changed, because its key current cannot be " +
-        "edited safely; set it to " + Quoted(name) + " by hand");
+        Format("{} was not changed, because its key current cannot be edited "
+               "safely; set it to {} by hand",
+               file.path, Quoted(name)));
   }
   return ReplaceFile(env, file.path, bytes);
 }

@@ -7,6 +7,7 @@
 
 #include "base/cli/completion.h"
 #include "base/cli/help.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
@@ -77,7 +78,7 @@ std::string ConnectionArguments(const Settings& settings, const Flags& flags) {
   std::string arguments;
   for (const auto& [name, value] : values) {
     if (!flags.Given(name.substr(0, name.size() - 1))) continue;
-    arguments += " --" + name + ShellWord(value);
+    arguments += Format(" --{}{}", name, ShellWord(value));
   }
   return arguments;
 }
@@ -87,7 +88,8 @@ class Program {
  public:
   explicit Program(const World& world)
       : world_(world),
-        root_(world.program + " <command> [options]", kAbout, Group::kKeys) {
+        root_(Format("{} <command> [options]", world.program), kAbout,
+              Group::kKeys) {
     AddGlobalFlags(&settings_, &root_.flags);
     AddCommands(&root_);
     AddHelpCommands();
@@ -121,14 +123,15 @@ class Program {
     Command* const options =
         root_.Add("options", "Shows the global options", Group::kTools);
     options->print = [this](const auto& /*arguments*/) {
-      return "Global options work with every command. Each has an environment "
-             "variable:\n"
-             "--command-timeout is ETCDCTL_COMMAND_TIMEOUT.\n" +
-             line::FlagsHelp(root_);
+      return Format(
+          "Global options work with every command. Each has an environment "
+          "variable:\n"
+          "--command-timeout is ETCDCTL_COMMAND_TIMEOUT.\n{}",
+          line::FlagsHelp(root_));
     };
     root_.has_version_flag = true;
     root_.notes =
-        "\"" + root_.name() + " help <command>\" describes a command.";
+        Format("\"{} help <command>\" describes a command.", root_.name());
   }
 
   line::Outcome RunLine(const std::vector<std::string>& words) {
@@ -154,12 +157,13 @@ class Program {
       return Status::Ok();
     }
     if (found->second != "2") {
-      return UnimplementedError("unsupported API version: " + found->second);
+      return UnimplementedError(
+          Format("unsupported API version: {}", found->second));
     }
     return UnimplementedError(
-        "ETCDCTL_API=2 selects etcd's v2 API, which is not supported; unset "
-        "the variable, and see \"" +
-        world_.program + " help\" for the v3 commands");
+        Format("ETCDCTL_API=2 selects etcd's v2 API, which is not supported; "
+               "unset the variable, and see \"{} help\" for the v3 commands",
+               world_.program));
   }
 
   // Settings that the command line omits come from variables, then the context.
@@ -187,9 +191,9 @@ class Program {
               line::Exit::kBadFeature};
     }
     if (!release) {
-      return {
-          InvalidArgumentError("unknown etcdctl release: " + settings_.release),
-          line::Exit::kBadFeature};
+      return {InvalidArgumentError(
+                  Format("unknown etcdctl release: {}", settings_.release)),
+              line::Exit::kBadFeature};
     }
     output_ = Output::New(
         OutputOptions{.format = format.value_or(OutputFormat::kSimple),

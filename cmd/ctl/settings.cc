@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "extras/proxy/discovery.h"
 #include "rpc/channel/login.h"
@@ -110,15 +111,16 @@ Status SetFromContext(const ContextsFile& file, const std::string& name,
                       Flags* flags) {
   const NamedContext* const context = file.Find(name);
   if (context == nullptr) {
-    return NotFoundError("there is no context " + name + " in " + file.path);
+    return NotFoundError(
+        Format("there is no context {} in {}", name, file.path));
   }
-  const std::string where = file.path + ": context " + name + ": ";
+  const std::string where = Format("{}: context {}: ", file.path, name);
   for (const auto& [key, value] : context->flags) {
     Flag* const flag = flags->Find(key);
     if (flag == nullptr || key == "context") {
       return InvalidArgumentError(
-          where + Quoted(key) + " is not a valid option" +
-          (flag ? "" : text::DidYouMean(Lower(key), flags->Names())));
+          Format("{}{} is not a valid option{}", where, Quoted(key),
+                 flag ? "" : text::DidYouMean(Lower(key), flags->Names())));
     }
     if (flag->given) continue;
     const auto on = flag->is_switch() ? text::YamlBoolean(value) : std::nullopt;

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/mutex.h"
@@ -78,7 +79,7 @@ Status CheckWritable(std::string path, bool directory) {
   if (access(path.c_str(), directory ? W_OK | X_OK : W_OK) == 0) {
     return Status::Ok();
   }
-  return ErrnoError("cannot write " + path, errno);
+  return ErrnoError(Format("cannot write {}", path), errno);
 }
 
 Status CheckPaths(const StratadOptions& options) {
@@ -95,7 +96,7 @@ Status CheckPaths(const StratadOptions& options) {
     // A start does not create its directory.
     if (access(DirName(audit).c_str(), F_OK) != 0) {
       const int error = errno;
-      return ErrnoError("--audit-log: " + DirName(audit), error);
+      return ErrnoError(Format("--audit-log: {}", DirName(audit)), error);
     }
     RETURN_IF_ERROR(check("--audit-log", audit, false));
   }
@@ -113,8 +114,8 @@ Status CheckPeerAddresses(const StratadOptions& options) {
         std::ranges::count(clients, url.address, &ListenUrl::address) == 0) {
       continue;
     }
-    return InvalidArgumentError("--listen-peer-urls: " + url.address +
-                                " is also an address for clients");
+    return InvalidArgumentError(Format(
+        "--listen-peer-urls: {} is also an address for clients", url.address));
   }
   return Status::Ok();
 }
@@ -133,7 +134,8 @@ Status WarnOfMissingHosts(const std::string& cert_file,
     if (!endpoint.ok() || !endpoint->tls) continue;
     const Status valid = rpc::x509::VerifyHost(identity, endpoint->host);
     if (valid.ok()) continue;
-    logger->Warn(cert_file + " does not match " + url + ": " + valid.message());
+    logger->Warn(
+        Format("{} does not match {}: {}", cert_file, url, valid.message()));
   }
   return Status::Ok();
 }

@@ -8,6 +8,8 @@
 #include <cstddef>
 #include <string_view>
 
+#include "base/format.h"
+
 namespace strata::daemon {
 
 Status NotifyReady(const std::string& socket) {
@@ -16,7 +18,8 @@ Status NotifyReady(const std::string& socket) {
   sockaddr_un address = {};
   address.sun_family = AF_UNIX;
   if (socket.size() >= sizeof address.sun_path) {
-    return InvalidArgumentError("NOTIFY_SOCKET is too long: " + socket);
+    return InvalidArgumentError(
+        Format("NOTIFY_SOCKET is too long: {}", socket));
   }
   socket.copy(address.sun_path, socket.size());
   // An abstract name, which begins with a zero byte.

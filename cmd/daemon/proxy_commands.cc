@@ -5,6 +5,7 @@
 #include "base/cli/parse.h"
 #include "base/cli/password.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "cmd/daemon/flags/command_line.h"
 
@@ -14,7 +15,7 @@ namespace {
 // Adds `name` and returns its subcommand `start`.
 ProxyCommand* AddStart(ProxyCommand* root, const std::string& name,
                        const std::string& about) {
-  ProxyCommand* const family = root->Add(name + " <command>", about);
+  ProxyCommand* const family = root->Add(Format("{} <command>", name), about);
   ProxyCommand* const start = family->Add("start [flags]", about);
   family->has_version_flag = start->has_version_flag = true;
   return start;
@@ -39,9 +40,8 @@ line::Outcome RunProxyLine(const std::vector<std::string>& words,
   // It may be the value of a flag, as in "--insecure-discovery false".
   if (!parsed.arguments.empty()) {
     return InvalidArgumentError(
-        "unexpected argument " +
-        Quoted(line::WithoutPassword(parsed.arguments.front())) +
-        "; write a flag's value as --flag=value");
+        Format("unexpected argument {}; write a flag's value as --flag=value",
+               Quoted(line::WithoutPassword(parsed.arguments.front()))));
   }
   for (const std::string& word : words) {
     if (!word.ends_with('\r')) continue;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/env.h"
+#include "base/format.h"
 
 namespace strata::daemon {
 namespace {
@@ -52,8 +53,8 @@ StatusOr<std::vector<proxy::FoundEndpoint>> ProxyEndpoints(
 
 StatusOr<std::string> ProxyListenAddress(const std::string& address) {
   if (address.rfind(':') == std::string::npos) {
-    return InvalidArgumentError("--listen-addr " + address +
-                                ": missing port in address");
+    return InvalidArgumentError(
+        Format("--listen-addr {}: missing port in address", address));
   }
   return address.starts_with(':') ? "[::]" + address : address;
 }

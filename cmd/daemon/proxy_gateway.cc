@@ -2,6 +2,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/format.h"
 #include "base/random.h"
 #include "base/strings.h"
 #include "cmd/daemon/flags/logger.h"
@@ -32,9 +33,9 @@ Status CheckNotSelf(const rpc::Endpoint& endpoint,
   if (!own.ok() || std::ranges::find_first_of(members, *own) == members.end()) {
     return Status::Ok();
   }
-  return InvalidArgumentError("endpoint " + endpoint.name +
-                              " is the gateway's own --listen-addr " +
-                              listen_address);
+  return InvalidArgumentError(
+      Format("endpoint {} is the gateway's own --listen-addr {}", endpoint.name,
+             listen_address));
 }
 
 Status ServeGateway(GatewayFlags* flags, const ProxyProcess& process,

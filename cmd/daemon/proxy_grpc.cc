@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "base/memory.h"
 #include "base/posix/cpu_quota.h"
 #include "base/strings.h"
@@ -163,8 +164,8 @@ void GrpcProxyFlags::AddIgnored() {
 Status CheckFlags(const GrpcProxyFlags& flags) {
   const proxy::AdvertiseOptions& advertise = flags.options.advertise;
   if (!advertise.prefix.empty() && advertise.ttl_seconds < 1) {
-    return InvalidArgumentError("invalid resolver-ttl " +
-                                std::to_string(advertise.ttl_seconds));
+    return InvalidArgumentError(
+        Format("invalid resolver-ttl {}", advertise.ttl_seconds));
   }
   if (advertise.prefix.empty() && advertise.ttl_seconds > 0) {
     return InvalidArgumentError("invalid resolver-prefix \"\"");
@@ -190,8 +191,8 @@ Status CheckFlags(const GrpcProxyFlags& flags) {
   ASSIGN_OR_RETURN(const std::string name,
                    rpc::ReadCommonName(Env::Posix(), cert));
   if (name.empty()) return Status::Ok();
-  return InvalidArgumentError("cert has non empty Common Name (" + name +
-                              "): " + cert);
+  return InvalidArgumentError(
+      Format("cert has non empty Common Name ({}): {}", name, cert));
 }
 
 // Fills in the members' endpoints and the connection options.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "cmd/history/log.h"
 #include "extras/kubernetes/keys.h"
 #include "library/db/key_intervals.h"
@@ -45,10 +46,9 @@ StatusOr<KeyFilter> KeyFilter::Of(const CommonArguments& arguments,
   bool is_prefix = arguments.prefix || !arguments.key;
   if (arguments.objects.given()) {
     if (arguments.prefix)
-      return InvalidArgumentError(std::string(arguments.objects.space
-                                                  ? "--namespace"
-                                                  : "--kubernetes") +
-                                  " takes KIND or KIND/NAME; remove --prefix");
+      return InvalidArgumentError(
+          Format("{} takes KIND or KIND/NAME; remove --prefix",
+                 arguments.objects.space ? "--namespace" : "--kubernetes"));
     std::vector<ObjectSelector>& objects = filter.objects_;
     for (const std::string& name : arguments.names.empty()
                                        ? std::vector{std::string()}
@@ -185,8 +185,9 @@ void KeyFilter::PrintNotes(std::ostream* err, bool saw_all) const {
   for (size_t i = 0; saw_all && i < objects_.size(); ++i) {
     if (found_[i]) continue;
     *err << "Note: no matching object has changed "
-         << (objects_.size() == 1 ? "at " + NameText(objects_[i].prefix())
-                                  : "for " + NameText(arguments_->names[i]))
+         << (objects_.size() == 1
+                 ? Format("at {}", NameText(objects_[i].prefix()))
+                 : Format("for {}", NameText(arguments_->names[i])))
          << "; check the namespace, the kind and the name\n";
   }
 }

@@ -4,6 +4,7 @@
 #include <functional>
 #include <set>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "extras/kubernetes/keys.h"
@@ -29,16 +30,17 @@ StatusOr<std::vector<std::string>> ObjectNames(
     for (const std::string& word : words) {
       if (!has_slash(word) || word.find(',') < word.find('/'))
         return InvalidArgumentError(
-            QuotedShort(word) +
-            " is not KIND/NAME; write `deployment web api` or `deployment/web "
-            "service/api`, but do not mix them");
+            Format("{} is not KIND/NAME; write `deployment web api` or "
+                   "`deployment/web service/api`, but do not mix them",
+                   QuotedShort(word)));
       add(word);
     }
     return names;
   }
   for (const std::string& kind : Split(words[0], ',')) {
     if (kind.empty())
-      return InvalidArgumentError(QuotedShort(words[0]) + " has an empty KIND");
+      return InvalidArgumentError(
+          Format("{} has an empty KIND", QuotedShort(words[0])));
     if (words.size() == 1) add(kind);
     for (size_t i = 1; i < words.size(); ++i) add(kind + "/" + words[i]);
   }
@@ -47,11 +49,12 @@ StatusOr<std::vector<std::string>> ObjectNames(
 
 void ObjectFlags::AddTo(line::Flags* flags) {
   const bool shares_letter = flags->Find('n') != nullptr;
-  flags->AddCustom("namespace,n", "",
-                   std::string("This Kubernetes namespace; write KIND NAME or "
-                               "KIND/NAME for the key") +
-                       (shares_letter ? ". A number after -n is --limit" : ""),
-                   line::Store(&space, std::identity()), line::Kind::kText);
+  flags->AddCustom(
+      "namespace,n", "",
+      Format("This Kubernetes namespace; write KIND NAME or KIND/NAME for the "
+             "key{}",
+             shares_letter ? ". A number after -n is --limit" : ""),
+      line::Store(&space, std::identity()), line::Kind::kText);
   flags->Add("kubernetes", &kubernetes, "The same for the whole cluster");
   flags->Add("etcd-prefix", &etcd_prefix,
              "The Kubernetes API server's --etcd-prefix");

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/cli/point_in_time.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "cmd/history/coverage.h"
 #include "engine/errors.h"
@@ -27,10 +28,11 @@ std::string WhereHistoryBegins(const Db& db,
   const HistoryGap& gap =
       *std::ranges::min_element(gaps, {}, &HistoryGap::oldest_revision);
   if (!IsAvoidable(gap)) return gap.ToString();
-  return (IsPlainCompaction(gap)
-              ? "the history begins at " + OldestPointText(gap)
-              : gap.ToString()) +
-         "; " + HowToKeepMore(db);
+  return Format("{}; {}",
+                IsPlainCompaction(gap)
+                    ? Format("the history begins at {}", OldestPointText(gap))
+                    : gap.ToString(),
+                HowToKeepMore(db));
 }
 
 Status CheckAnyKnown(const Db& db, const KeyBounds& keys, Revision revision) {
@@ -67,27 +69,26 @@ Revision OldestVersionAt(const Db& db, const KeyBounds& key, Timestamp time) {
 Status ExplainPoint(const Status& error, const Db& db, const Point& point,
                     const KeyBounds& keys) {
   const std::string subject =
-      point.time ? "the state at " + text::LocalTimeText(*point.time)
-                 : "revision " + std::to_string(point.revision.value());
+      point.time ? Format("the state at {}", text::LocalTimeText(*point.time))
+                 : Format("revision {}", point.revision);
   switch (error.reason()) {
     case Reason::kCompacted: {
       ASSIGN_OR_RETURN(const auto gaps,
                        GapsAt(db, Revision(1), Revision(INT64_MAX))(keys));
       if (gaps.empty()) return error;
-      return errors::Compacted().WithMessage(
-          subject + " has been compacted: " + WhereHistoryBegins(db, gaps));
+      return errors::Compacted().WithMessage(Format(
+          "{} has been compacted: {}", subject, WhereHistoryBegins(db, gaps)));
     }
     case Reason::kFutureRevision: {
       ASSIGN_OR_RETURN(const Revision newest, NewestRevision(db, keys.begin));
-      return error.WithMessage(subject +
-                               " is in the future: the store is at revision " +
-                               std::to_string(newest.value()));
+      return error.WithMessage(Format(
+          "{} is in the future: the store is at revision {}", subject, newest));
     }
     case Reason::kAmbiguousTime:
     case Reason::kTimeNotRecorded:
     case Reason::kTimesUnsupported:
-      return error.WithMessage(error.message() + " (" + point.flag +
-                               " takes a revision too)");
+      return error.WithMessage(
+          Format("{} ({} takes a revision too)", error.message(), point.flag));
     default:
       return error;
   }

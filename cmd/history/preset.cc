@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/host/threads.h"
 #include "base/text.h"
 #include "extras/readable/object_key.h"
@@ -75,8 +76,8 @@ Preset::Preset(const KeepFlags& flags, const KeptPrefixes& before)
     interrupted = interrupted || (is_share && old.max_bytes == provisional_);
     const bool has_rule = old.prefix.size() > root_.size();
     if (has_rule && !is_share && (KeepsAny(old) || (parts > 0 && !decides))) {
-      notes_.push_back("Your rule for " + Quoted(old.prefix) +
-                       " stays, outside that total");
+      notes_.push_back(Format("Your rule for {} stays, outside that total",
+                              Quoted(old.prefix)));
     } else if (parts > 0 && age_ > Duration::zero()) {
       shares_.push_back({prefix, parts});
     } else if (has_rule ||
@@ -133,9 +134,10 @@ std::vector<KeepRule> Preset::Rules() const {
 
 std::string Preset::LoweringText() const {
   if (total_ >= old_total_) return "";
-  return "This lowers the total from " + text::HumanBytes(old_total_) + " to " +
-         text::HumanBytes(total_) +
-         ", and discards the oldest versions beyond each rule's share.\n";
+  return Format(
+      "This lowers the total from {} to {}, and discards the oldest versions "
+      "beyond each rule's share.\n",
+      text::HumanBytes(old_total_), text::HumanBytes(total_));
 }
 
 Status Preset::FitToUsage(Db* db, std::ostream* err) {
@@ -182,8 +184,8 @@ std::vector<std::string> Preset::Summary() const {
   if (age_ == Duration::zero()) return {};
   uint64_t total = 0;
   for (const Share& share : shares_) total += share.bytes;
-  std::vector<std::string> lines = {"These rules keep at most " +
-                                    text::HumanBytes(total) + " in total"};
+  std::vector<std::string> lines = {
+      Format("These rules keep at most {} in total", text::HumanBytes(total))};
   lines.insert(lines.end(), notes_.begin(), notes_.end());
   if (std::ranges::count(excluded_, root_ + std::string(kSecretsKind)) > 0)
     lines.emplace_back(

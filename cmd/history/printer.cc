@@ -12,6 +12,7 @@
 #include "base/base64.h"
 #include "base/bytes.h"
 #include "base/cli/point_in_time.h"
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -78,7 +79,7 @@ class TextPrinter : public Printer {
     }
     const Revision revision = change.kv->mod_revision;
     if (revision != last_) {
-      PrintTitle("revision " + std::to_string(revision.value()));
+      PrintTitle(Format("revision {}", revision));
       if (!change.user.empty()) {
         out_ << "User: " << NameText(change.user) << "\n";
       }
@@ -99,8 +100,7 @@ class TextPrinter : public Printer {
       return Status::Ok();
     }
     if (last_ != to) {
-      PrintTitle("from revision " + std::to_string(from.value()) +
-                 " to revision " + std::to_string(to.value()));
+      PrintTitle(Format("from revision {} to revision {}", from, to));
       last_ = to;
     }
     return PrintKey(VerbOf(key), key.key(), key, deadlines, /*manager=*/"");
@@ -145,8 +145,8 @@ class TextPrinter : public Printer {
   };
 
   std::string Summary(Verb verb, std::string_view key) const {
-    return palette_.Paint(verb.color, Padded(verb.word, 7)) + "  " +
-           NameText(key);
+    return Format("{}  {}", palette_.Paint(verb.color, Padded(verb.word, 7)),
+                  NameText(key));
   }
 
   void AddRow(const WatchedChange& change, const std::string& manager) {

@@ -65,8 +65,8 @@ std::string PurgedText(const std::vector<std::string>& names, bool prefix) {
   if (names.size() == 1)
     return (prefix ? "the prefix " : "the key ") +
            QuotedShort(names[0], SIZE_MAX);
-  return "the " + std::to_string(names.size()) +
-         (prefix ? " given prefixes" : " given keys");
+  return Format("the {}{}", names.size(),
+                prefix ? " given prefixes" : " given keys");
 }
 
 // --prefix applies to all arguments, wherever it stands. After `purge user/42
@@ -77,8 +77,8 @@ std::string ListedPrefixes(const std::vector<std::string>& prefixes) {
   for (size_t i = 0; i < std::min(prefixes.size(), kListedMax); ++i) {
     list += (i == 0 ? "" : ", ") + QuotedShort(prefixes[i], SIZE_MAX);
   }
-  return "Every argument is a prefix: " + list +
-         (prefixes.size() > kListedMax ? " and more.\n" : ".\n");
+  return Format("Every argument is a prefix: {}{}", list,
+                prefixes.size() > kListedMax ? " and more.\n" : ".\n");
 }
 
 // Why `name` may have had no past; empty if nothing tells.
@@ -118,9 +118,9 @@ Status CheckNoFolderIsMissed(Db* db, const std::vector<std::string>& unmatched,
                      FolderWithPast(db, name, prefix));
     if (folder.empty()) continue;
     return FailedPreconditionError(
-        "the keys that begin with " + QuotedShort(folder, SIZE_MAX) +
-        " still have their past; to remove it, purge --prefix " +
-        text::ShellWord(folder));
+        Format("the keys that begin with {} still have their past; to remove "
+               "it, purge --prefix {}",
+               QuotedShort(folder, SIZE_MAX), text::ShellWord(folder)));
   }
   return Status::Ok();
 }
@@ -157,7 +157,7 @@ void PrintPurged(const EraseResult& result, const std::string& names,
   out << (counts.exact && counts.versions == 0
               ? "Found nothing to purge. Erased what was compacted or purged "
                 "before"
-              : "Purged the past of " + names);
+              : Format("Purged the past of {}", names));
   PrintRemnants(result, places, out);
   if (result.keeps_deleted_keys) {
     out << "The names of the last deleted keys remain in the files, because "
@@ -172,7 +172,7 @@ EraseWatch NewErasePrinter(std::ostream* err) { return ErasePrinter(err); }
 
 void PrintRemnants(const EraseResult& erased, std::string_view places,
                    std::ostream& out) {
-  out << (erased.remnants.empty() ? " from " + std::string(places)
+  out << (erased.remnants.empty() ? Format(" from {}", places)
                                   : ", except as follows")
       << ".\n";
   for (const Remnant& remnant : erased.remnants) PrintRemnant(remnant, out);

@@ -6,6 +6,7 @@
 #include "base/base64.h"
 #include "base/cli/confirm.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "cmd/history/coverage.h"
 #include "cmd/history/suggest.h"
@@ -117,7 +118,8 @@ std::string RevertJson(const RevertResult& done, Revision first, bool values) {
 std::string KubernetesFlags(const RevertArguments& arguments) {
   return (arguments.etcd_prefix == readable::kDefaultEtcdPrefix
               ? ""
-              : " --etcd-prefix " + text::ShellWord(arguments.etcd_prefix)) +
+              : Format(" --etcd-prefix {}",
+                       text::ShellWord(arguments.etcd_prefix))) +
          (arguments.raw ? " --raw" : "");
 }
 
@@ -127,13 +129,14 @@ std::string RevertCommand(const RevertArguments& arguments,
   using text::ShellWord;
   std::string command = "stratactl revert";
   if (arguments.revision) command += " " + *arguments.revision;
-  if (options.made_by) command += " --made-by " + ShellWord(*options.made_by);
-  if (options.user) command += " --made-by-user " + ShellWord(*options.user);
-  if (arguments.since.given())
-    command += " --since " + std::to_string(options.after.value());
-  if (arguments.until.given())
-    command += " --until " + std::to_string(options.until.value());
-  if (options.prefix) command += " --prefix " + ShellWord(*options.prefix);
+  if (options.made_by)
+    command += Format(" --made-by {}", ShellWord(*options.made_by));
+  if (options.user)
+    command += Format(" --made-by-user {}", ShellWord(*options.user));
+  if (arguments.since.given()) command += Format(" --since {}", options.after);
+  if (arguments.until.given()) command += Format(" --until {}", options.until);
+  if (options.prefix)
+    command += Format(" --prefix {}", ShellWord(*options.prefix));
   return command + (options.skip_conflicts ? " --skip-conflicts" : "") +
          KubernetesFlags(arguments);
 }
@@ -223,8 +226,8 @@ class RevertRun {
   line::Outcome Failure(const Status& status) const {
     if (status.reason() == Reason::kFutureRevision) {
       return status.WithMessage(
-          "that revision is in the future: the store is at revision " +
-          std::to_string(db_->revision().value()));
+          Format("that revision is in the future: the store is at revision {}",
+                 db_->revision()));
     }
     const Status error = ShowingHint(status);
     if (error.code() == Code::kAborted) return {error, kExitIncomplete};
@@ -350,8 +353,8 @@ std::string RevertProblem(const RevertArguments& arguments,
            "--since";
   if (arguments.revision &&
       ParseInteger<int64_t>(*arguments.revision).value_or(0) <= 0) {
-    return NameText(*arguments.revision) +
-           " is not a revision; `history KEY` lists those of a key";
+    return Format("{} is not a revision; `history KEY` lists those of a key",
+                  NameText(*arguments.revision));
   }
   // A user who takes --by for a selection would revert everybody's work.
   if (!arguments.by.empty() && arguments.selects_everybody()) {

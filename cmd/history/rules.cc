@@ -51,16 +51,17 @@ std::string RuleName(const std::string& prefix) {
 
 std::string RuleText(const KeepRule& rule) {
   if (!KeepsAny(rule)) return "keep nothing past a compaction";
-  return "keep " + KeepAgeText(rule.age) +
-         (HasBudget(rule) ? ", at most " + HumanBytes(BudgetOf(rule))
-                          : ", without a budget");
+  return Format("keep {}{}", KeepAgeText(rule.age),
+                HasBudget(rule)
+                    ? Format(", at most {}", HumanBytes(BudgetOf(rule)))
+                    : ", without a budget");
 }
 
 std::string OldestText(const KeptPrefix& kept) {
-  const std::string revision =
-      "revision " + std::to_string(kept.oldest_revision.value());
+  const std::string revision = Format("revision {}", kept.oldest_revision);
   return kept.oldest_time
-             ? text::LocalTimeText(*kept.oldest_time) + " (" + revision + ")"
+             ? Format("{} ({})", text::LocalTimeText(*kept.oldest_time),
+                      revision)
              : revision;
 }
 
@@ -79,7 +80,7 @@ StatusOr<std::string> CountTooOld(Db* db, const KeptPrefixes& rules,
         change.time->time_since_epoch() > cutoff)
       break;
     if (++seen > kPreviewChangesMax)
-      return "at least " + text::Counted(versions, "version");
+      return Format("at least {}", text::Counted(versions, "version"));
     if ((change.is_delete || change.kv->version > 1) &&
         &FollowedRule(rules, change.kv->key) == old)
       ++versions;
@@ -107,26 +108,29 @@ StatusOr<std::string> DiscardText(Db* db, const KeptPrefixes& rules,
   if (shorter) {
     ASSIGN_OR_RETURN(const std::string count,
                      CountTooOld(db, rules, prefix, next));
-    what = KeepsAny(next)
-               ? "the versions that were replaced or deleted more than " +
-                     KeepAgeText(next.age) + " ago"
-               : "all kept versions";
-    what += " (now " + count + (smaller ? "), and " : ")");
+    what =
+        KeepsAny(next)
+            ? Format(
+                  "the versions that were replaced or deleted more than {} ago",
+                  KeepAgeText(next.age))
+            : "all kept versions";
+    what += Format(" (now {}{}", count, smaller ? "), and " : ")");
   }
   if (smaller) {
     // A rule over its budget goes down to nine tenths of it.
-    what += "the oldest versions beyond " + HumanBytes(BudgetOf(next)) +
-            (excess == 0 ? " (now none)"
-                         : " (now up to about " +
-                               HumanBytes(excess + BudgetOf(next) / 10) + ")");
+    what +=
+        Format("the oldest versions beyond {}{}", HumanBytes(BudgetOf(next)),
+               excess == 0 ? " (now none)"
+                           : Format(" (now up to about {})",
+                                    HumanBytes(excess + BudgetOf(next) / 10)));
   }
-  return "For " + RuleName(prefix) + ", this discards " + what +
-         ".\nVersions that no compaction has reached yet go with their "
-         "compaction.\nThe rule for " +
-         RuleName(old.rule.prefix) + " now has " +
-         text::Counted(old.versions, "version") + " in " +
-         HumanBytes(old.bytes) + ", and is complete from " + OldestText(old) +
-         ".\n";
+  return Format(
+      "For {}, this discards {}.\n"
+      "Versions that no compaction has reached yet go with their compaction.\n"
+      "The rule for {} now has {} in {}, and is complete from {}.\n",
+      RuleName(prefix), what, RuleName(old.rule.prefix),
+      text::Counted(old.versions, "version"), HumanBytes(old.bytes),
+      OldestText(old));
 }
 
 // The rule that the command line names; of the preset, that of its root.
@@ -172,7 +176,7 @@ line::Outcome ConfirmEffects(const Session& session, const KeepFlags& flags,
 
 Status SetRule(const Session& session, const KeepRule& rule) {
   RETURN_IF_ERROR(session.db->Keep(rule));
-  session.say("Rule for " + RuleName(rule.prefix) + ": " + RuleText(rule));
+  session.say(Format("Rule for {}: {}", RuleName(rule.prefix), RuleText(rule)));
   return Status::Ok();
 }
 
@@ -193,9 +197,9 @@ Status NoRuleError(const Session& session, const KeptPrefixes& rules,
   std::vector<std::string> prefixes;
   prefixes.reserve(rules.size());
   for (const KeptPrefix& kept : rules) prefixes.push_back(kept.rule.prefix);
-  return NotFoundError("there is no rule for " + RuleName(prefix) + "; see `" +
-                       session.program + " keep list`." +
-                       SuggestPrefix(prefix, prefixes));
+  return NotFoundError(Format("there is no rule for {}; see `{} keep list`.{}",
+                              RuleName(prefix), session.program,
+                              SuggestPrefix(prefix, prefixes)));
 }
 
 line::Outcome SetPreset(const Session& session, const KeepFlags& flags,
@@ -278,14 +282,15 @@ line::Outcome RemoveKeepRules(const Session& session, const KeepFlags& flags) {
         DiscardText(session.db, before, kept.rule.prefix, next, parent.bytes));
     effects += lost;
     if (!KeepsAny(next)) continue;
-    effects += RuleName(kept.rule.prefix) + " will follow the rule for " +
-               RuleName(next.prefix) + ": " + RuleText(next) + ".\n";
+    effects += Format("{} will follow the rule for {}: {}.\n",
+                      RuleName(kept.rule.prefix), RuleName(next.prefix),
+                      RuleText(next));
   }
   line::Outcome confirmed = ConfirmEffects(session, flags, effects);
   if (confirmed.exit_code() != 0) return confirmed;
   for (const KeptPrefix& kept : removed) {
     RETURN_IF_ERROR(session.db->RemoveKeepRule(kept.rule.prefix));
-    session.say("Removed the rule for " + RuleName(kept.rule.prefix));
+    session.say(Format("Removed the rule for {}", RuleName(kept.rule.prefix)));
   }
   return {};
 }
@@ -367,8 +372,8 @@ void AddRuleFlags(KeepFlags* values, line::Flags* flags) {
     Status status =
         set(word == "unlimited" ? std::to_string(kKeepBytesUnlimited) : word);
     if (status.ok()) return status;
-    return status.WithMessage(status.message() +
-                              "; for no budget, pass unlimited");
+    return status.WithMessage(
+        Format("{}; for no budget, pass unlimited", status.message()));
   };
   AddRuleNames(values, flags);
   flags->Add("with-secrets", &values->with_secrets,

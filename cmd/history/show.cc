@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 
+#include "base/format.h"
 #include "base/time_text.h"
 #include "cmd/history/coverage.h"
 #include "cmd/history/key_filter.h"
@@ -518,8 +519,9 @@ Status ShowDeadlines(Db* db, const CommonArguments& arguments,
   if (!found) {
     const std::string suggestion =
         SuggestKeys(db, KeyBounds::OfKey(*arguments.key));
-    return NotFoundError("there is no key " + NameText(*arguments.key) +
-                         (suggestion.empty() ? "" : "." + suggestion));
+    return NotFoundError(Format("there is no key {}{}",
+                                NameText(*arguments.key),
+                                suggestion.empty() ? "" : "." + suggestion));
   }
   printer->AddDeadline(*found, std::chrono::system_clock::now(),
                        /*named=*/false);

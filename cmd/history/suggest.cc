@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "cmd/history/terminal.h"
@@ -179,14 +180,16 @@ size_t FindWildcard(std::string_view name) {
 }
 
 std::string PrefixOption(std::string_view prefix) {
-  return "--prefix " + text::ShellWord(prefix);
+  return Format("--prefix {}", text::ShellWord(prefix));
 }
 
 std::string ExplainWildcard(std::string stem, bool is_regex) {
   if (is_regex && stem.ends_with("/.")) stem.pop_back();
   if (stem.empty()) return " Keys and prefixes have no wildcards.";
-  return " Keys and prefixes have no wildcards; " + PrefixOption(stem) +
-         " selects all keys that begin with " + Quoted(stem) + ".";
+  return Format(
+      " Keys and prefixes have no wildcards; {} selects all keys that begin "
+      "with {}.",
+      PrefixOption(stem), Quoted(stem));
 }
 
 std::string SuggestAround(Db* db, const KeyBounds& keys, bool typos) {
@@ -199,30 +202,31 @@ std::string SuggestAround(Db* db, const KeyBounds& keys, bool typos) {
   const auto first = known.lower_bound(name);
   if (first != known.end() && first->starts_with(name)) {
     if (is_prefix || *first == name) {
-      return " It matches at another time, which `history " +
-             (is_prefix ? PrefixOption(name) : text::ShellWord(name)) +
-             "` shows.";
+      return Format(" It matches at another time, which `history {}` shows.",
+                    is_prefix ? PrefixOption(name) : text::ShellWord(name));
     }
     // Without its slash, customers/42 would also select customers/420.
     const bool lacks_slash =
         !name.ends_with('/') && first->starts_with(name + "/");
-    return " Did you mean " + PrefixOption(lacks_slash ? name + "/" : name) +
-           ", for keys such as " + Quoted(*first) + "?";
+    return Format(" Did you mean {}, for keys such as {}?",
+                  PrefixOption(lacks_slash ? name + "/" : name),
+                  Quoted(*first));
   }
   if (const size_t at = FindWildcard(name); at != std::string::npos)
     return ExplainWildcard(name.substr(0, at), name[at] == '*');
   if (!is_prefix && !name.ends_with('/')) {
     const std::string key =
         NearestCandidate(name, KeysLike(name, known), typos);
-    if (!key.empty()) return " Did you mean " + text::ShellWord(key) + "?";
+    if (!key.empty()) return Format(" Did you mean {}?", text::ShellWord(key));
     // Assume only one mistake, and not both a typo and a forgotten --prefix.
     typos = false;
   }
   const std::string prefix =
       NearestCandidate(name, PrefixesLike(name, known), typos);
-  if (!prefix.empty()) return " Did you mean " + PrefixOption(prefix) + "?";
+  if (!prefix.empty()) return Format(" Did you mean {}?", PrefixOption(prefix));
   if (is_prefix || !name.ends_with('/')) return "";
-  return " For the keys that begin with it, pass " + PrefixOption(name) + ".";
+  return Format(" For the keys that begin with it, pass {}.",
+                PrefixOption(name));
 }
 
 // The authors, or the users, of some changes.
@@ -239,7 +243,7 @@ struct Writers {
     const std::string meant = NearestCandidate(
         name.substr(0, std::min(FindWildcard(name), kComparedBytesMax)),
         candidates, typos);
-    return meant.empty() ? "" : flag + " " + text::ShellWord(meant);
+    return meant.empty() ? "" : Format("{} {}", flag, text::ShellWord(meant));
   }
 };
 
@@ -251,7 +255,8 @@ std::string SuggestWriter(const std::string& name, const Writers& asked,
   for (const bool typos : {false, true}) {
     for (const Writers* writers : {&asked, &others}) {
       const std::string option = writers->OptionLike(name, typos);
-      if (!option.empty()) return wildcards + " Did you mean " + option + "?";
+      if (!option.empty())
+        return Format("{} Did you mean {}?", wildcards, option);
     }
   }
   std::vector<std::string> listed;
@@ -260,12 +265,13 @@ std::string SuggestWriter(const std::string& name, const Writers& asked,
       listed.push_back(NameText(each));
   }
   if (!listed.empty()) {
-    return wildcards + " The " + asked.noun + "s include " +
-           Join(listed, ", ") + ".";
+    return Format("{} The {}s include {}.", wildcards, asked.noun,
+                  Join(listed, ", "));
   }
-  return wildcards +
-         " --made-by selects the name that a writer gave with --by, and "
-         "--made-by-user its login.";
+  return Format(
+      "{} --made-by selects the name that a writer gave with --by, and "
+      "--made-by-user its login.",
+      wildcards);
 }
 
 void NoteNoWriter(std::optional<std::string_view> name, const Writers& asked,
@@ -298,15 +304,16 @@ bool HasNoKey(const ReadView& view, const KeyBounds& keys) {
 }
 
 std::string NoKeyText(const KeyBounds& keys) {
-  if (api::IsOneKey(keys)) return "there is no key " + Quoted(keys.begin);
+  if (api::IsOneKey(keys))
+    return Format("there is no key {}", Quoted(keys.begin));
   if (keys == KeyBounds()) return "there are no keys";
   return keys == KeyBounds::OfPrefix(keys.begin)
-             ? "no key begins with " + Quoted(keys.begin)
+             ? Format("no key begins with {}", Quoted(keys.begin))
              : "no key is in that range";
 }
 
 std::string AtRevisionText(int64_t revision) {
-  return revision > 0 ? " at revision " + std::to_string(revision) : "";
+  return revision > 0 ? Format(" at revision {}", revision) : "";
 }
 
 std::string SuggestKeys(Db* db, const KeyBounds& keys) {
@@ -323,7 +330,7 @@ std::string SuggestPrefix(const std::string& prefix,
   for (const std::string& each : prefixes) candidates[Folded(each)] = each;
   const std::string meant = NearestCandidate(
       prefix.substr(0, kComparedBytesMax), candidates, /*typos=*/true);
-  return meant.empty() ? "" : " Did you mean " + PrefixOption(meant) + "?";
+  return meant.empty() ? "" : Format(" Did you mean {}?", PrefixOption(meant));
 }
 
 void NoteNoKey(Db* db, const KeyBounds& keys, std::string_view when,

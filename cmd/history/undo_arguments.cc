@@ -2,6 +2,7 @@
 
 #include "base/cli/numbers.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "cmd/history/suggest.h"
 #include "cmd/history/terminal.h"
 #include "library/db/key_intervals.h"
@@ -45,20 +46,24 @@ std::string CompleteUndoKeys(const UndoExtras& extras,
   const std::vector<std::string>& words = extras.words;
   if (!words.empty() &&
       (words.size() > 1 || words[0].empty() || !arguments->prefixes.empty())) {
-    return "an argument of undo is one key, and stands alone; select keys with "
-           "--prefix " +
-           text::ShellWord(words[0]) + ", or each key with --exact";
+    return Format(
+        "an argument of undo is one key, and stands alone; select keys with "
+        "--prefix {}, or each key with --exact",
+        text::ShellWord(words[0]));
   }
   arguments->keys.insert(arguments->keys.end(), words.begin(), words.end());
   const bool selects = !arguments->keys.empty() ||
                        !arguments->prefixes.empty() || extras.selects_objects;
   if (!selects && !arguments->all)
-    return "undo needs a key, --prefix or --all" + extras.other_selections;
+    return Format("undo needs a key, --prefix or --all{}",
+                  extras.other_selections);
   // Refuse --all together with a selection. A user of kubectl would expect
   // `--all --namespace` to mean one namespace, but here --all means every key.
   if (selects && arguments->all) {
-    return "--all selects every key, so it does not go with a key or --prefix" +
-           extras.other_selections + "; remove --all";
+    return Format(
+        "--all selects every key, so it does not go with a key or --prefix{}; "
+        "remove --all",
+        extras.other_selections);
   }
   if (arguments->all) arguments->prefixes.emplace_back();
   return "";
@@ -90,8 +95,9 @@ std::string CompleteUndo(const UndoExtras& extras, UndoArguments* arguments) {
   std::string problem = CompleteUndoKeys(extras, arguments);
   if (!problem.empty()) return problem;
   if (arguments->to.given() != extras.before_deletion) return "";
-  return "undo needs one point to go back to: --to with a revision or time" +
-         extras.other_points;
+  return Format(
+      "undo needs one point to go back to: --to with a revision or time{}",
+      extras.other_points);
 }
 
 std::string JsonUndoProblem(const UndoArguments& arguments) {
@@ -101,10 +107,11 @@ std::string JsonUndoProblem(const UndoArguments& arguments) {
 
 std::string SignatureText(const std::string& by) {
   if (by.empty()) return "";
-  return "--by signs this undo as " + NameText(by) +
-         ", and selects nothing: everybody's changes are undone. To take back "
-         "one author's changes, use revert --made-by " +
-         text::ShellWord(by) + ".\n";
+  return Format(
+      "--by signs this undo as {}, and selects nothing: everybody's changes "
+      "are undone. To take back one author's changes, use revert --made-by "
+      "{}.\n",
+      NameText(by), text::ShellWord(by));
 }
 
 Status RefuseUnknownKeys(Db* db, const KeyBounds& keys, Revision target) {
@@ -116,11 +123,10 @@ Status RefuseUnknownKeys(Db* db, const KeyBounds& keys, Revision target) {
                                             .keys_only = true,
                                             .skip_gaps = true});
   if (since.Valid()) return Status::Ok();
-  return NotFoundError("no key matches " +
-                       std::string(api::IsOneKey(keys) ? "" : "--prefix ") +
-                       text::ShellWord(keys.begin) + ", now or at revision " +
-                       std::to_string(target.value()) +
-                       ", so nothing was written." + SuggestKeys(db, keys));
+  return NotFoundError(Format(
+      "no key matches {}{}, now or at revision {}, so nothing was written.{}",
+      api::IsOneKey(keys) ? "" : "--prefix ", text::ShellWord(keys.begin),
+      target, SuggestKeys(db, keys)));
 }
 
 }  // namespace strata::history

@@ -6,6 +6,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "base/format.h"
 #include "base/strings.h"
 
 namespace strata::history {
@@ -21,14 +22,15 @@ StatusOr<std::string> ReadSearchedText(const std::string& path,
       path == "-" && standard_input != nullptr ? *standard_input : file;
   std::string bytes(kSearchedBytesMax + 1, '\0');
   if (!in || in.read(bytes.data(), std::ssize(bytes)).bad())
-    return InvalidArgumentError("cannot read " + path + ": " +
-                                std::strerror(errno));
+    return InvalidArgumentError(
+        Format("cannot read {}: {}", path, std::strerror(errno)));
   bytes.resize(in.gcount());
   if (bytes.size() > kSearchedBytesMax)
     return InvalidArgumentError(
-        path + " has more than 1 MiB; search for a part of it");
+        Format("{} has more than 1 MiB; search for a part of it", path));
   if (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff"))
-    return InvalidArgumentError(path + " is in UTF-16; save it as UTF-8");
+    return InvalidArgumentError(
+        Format("{} is in UTF-16; save it as UTF-8", path));
   if (bytes.starts_with("\xef\xbb\xbf")) bytes.erase(0, 3);
   return bytes;
 }

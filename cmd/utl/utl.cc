@@ -8,6 +8,7 @@
 #include "base/cli/completion.h"
 #include "base/cli/help.h"
 #include "base/cli/parse.h"
+#include "base/format.h"
 #include "base/loop.h"
 #include "cmd/utl/archive/commands.h"
 #include "cmd/utl/common/output.h"
@@ -129,8 +130,8 @@ line::Outcome RunWhenUnlocked(const Command& command, const Context& context,
     if (timeout != Duration::zero() &&
         std::chrono::steady_clock::now() - start >= timeout) {
       return UnavailableError(
-          status.message() +
-          "; stop that process, or wait with a longer --timeout");
+          Format("{}; stop that process, or wait with a longer --timeout",
+                 status.message()));
     }
     if (first) *context.err << "waiting: " << status.message() << std::endl;
     std::this_thread::sleep_for(kLockRetryInterval);
@@ -141,10 +142,10 @@ line::Outcome RunOnce(const Command& command, const Context& context) {
   line::Outcome outcome = command.run(context);
   if (!IsLockHeld(outcome.status())) return outcome;
   return outcome.status().WithMessage(
-      outcome.status().message() +
-      "; stop that process, or wait for it with --timeout "
-      "(snapshot save, and db keys, get, "
-      "history, diff, ttl, hash and status work while Strata runs)");
+      Format("{}; stop that process, or wait for it with --timeout (snapshot "
+             "save, and db keys, get, history, diff, ttl, hash and status work "
+             "while Strata runs)",
+             outcome.status().message()));
 }
 
 line::Outcome Dispatch(const std::vector<std::string>& words, Context context) {

@@ -1,6 +1,7 @@
 #include "engine/backends/backend_dir.h"
 
 #include "base/check.h"
+#include "base/format.h"
 #include "engine/backends/mem_backend.h"
 
 namespace strata::engine {
@@ -88,10 +89,10 @@ class Conversion {
 
   Status NothingToConvert() const {
     if (Exists(env_, snap_, to_.kind)) {
-      return FailedPreconditionError(
-          NewPath() + " already exists, and there is no " + OldPath());
+      return FailedPreconditionError(Format(
+          "{} already exists, and there is no {}", NewPath(), OldPath()));
     }
-    return NotFoundError("no database found in " + snap_);
+    return NotFoundError(Format("no database found in {}", snap_));
   }
 
   // Leaves two equal backends there, both closed.
@@ -152,9 +153,9 @@ class Conversion {
       RETURN_IF_ERROR(b->status());
       if (a->Valid() || b->Valid()) {
         return FailedPreconditionError(
-            source + " and " + path + " differ in table " +
-            std::string(TableName(table)) +
-            "; neither was changed. Move the outdated one away");
+            Format("{} and {} differ in table {}; neither was changed. Move "
+                   "the outdated one away",
+                   source, path, TableName(table)));
       }
     }
     result_.new_bytes = copy->Sizes().file_bytes;
@@ -212,9 +213,9 @@ StatusOr<std::optional<BackendKind>> FindBackend(Env* env,
   const bool leveldb = Exists(env, snap, BackendKind::kLevelDb);
   if (btree && leveldb) {
     return FailedPreconditionError(
-        snap +
-        " has both db and leveldb: a conversion did not finish; run "
-        "`stratautl db convert` again");
+        Format("{} has both db and leveldb: a conversion did not finish; run "
+               "`stratautl db convert` again",
+               snap));
   }
   std::optional<BackendKind> found;
   if (btree) found = BackendKind::kBtree;
@@ -230,11 +231,11 @@ StatusOr<std::unique_ptr<Backend>> OpenBackend(Env* env,
   if (found.has_value() && *found != options.kind) {
     const std::string there(BackendName(*found));
     const std::string wanted(BackendName(options.kind));
-    std::string text = BackendPath(snap, *found) + " exists: the backend is " +
-                       there + ", not " + wanted +
-                       "; start with --backend=" + there;
+    std::string text =
+        Format("{} exists: the backend is {}, not {}; start with --backend={}",
+               BackendPath(snap, *found), there, wanted, there);
     if (options.kind != BackendKind::kMem) {
-      text += ", or convert it: stratautl db convert --to " + wanted;
+      text += Format(", or convert it: stratautl db convert --to {}", wanted);
     }
     return FailedPreconditionError(text);
   }

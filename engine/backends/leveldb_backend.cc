@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/host/fault_domain.h"
 #include "base/mutex.h"
 #include "base/shortage.h"
@@ -289,8 +290,8 @@ Status LeveldbBackend::Start() {
     return Apply(&first, /*sync=*/true);
   }
   if (*format != kFormat) {
-    return FailedPreconditionError("unsupported format \"" +
-                                   Printable(*format) + "\"");
+    return FailedPreconditionError(
+        Format("unsupported format \"{}\"", Printable(*format)));
   }
   ASSIGN_OR_RETURN(const auto live, Read(kLiveKey));
   if (live.has_value()) {
@@ -540,11 +541,12 @@ Status LeveldbBackend::CheckRows(
   std::string before;
   for (rows->SeekToFirst(); rows->Valid(); rows->Next()) {
     const std::string_view key = ViewOf(rows->key());
-    if (key <= before) report("rows out of order at " + Printable(key));
+    if (key <= before)
+      report(Format("rows out of order at {}", Printable(key)));
     before = key;
     if (key == kFormatKey || key == kLiveKey) continue;
     if (key.size() < 2 || key[0] < 1 || key[0] > kTableCount) {
-      report("a row belongs to no table: " + Printable(key));
+      report(Format("a row belongs to no table: {}", Printable(key)));
       continue;
     }
     live += key.size() - 1 + rows->value().size();
@@ -552,8 +554,8 @@ Status LeveldbBackend::CheckRows(
   if (!rows->status().ok()) {
     report(FromLeveldb(rows->status()).ToString());
   } else if (live != live_bytes_.load()) {
-    report("the rows total " + std::to_string(live) + " bytes, but " +
-           std::to_string(live_bytes_.load()) + " are recorded");
+    report(Format("the rows total {} bytes, but {} are recorded", live,
+                  live_bytes_.load()));
   }
   return Status::Ok();
 }

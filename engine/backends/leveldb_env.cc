@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/shortage.h"
 
 namespace strata::engine {
@@ -52,8 +53,7 @@ uint64_t NumberOfLog(std::string_view name) {
 }
 
 Status TornError(const File& file, uint64_t offset, std::string_view what) {
-  return DataLossError(file.path() + " offset " + std::to_string(offset) +
-                       ": " + std::string(what));
+  return DataLossError(Format("{} offset {}: {}", file.path(), offset, what));
 }
 
 }  // namespace
@@ -120,8 +120,8 @@ class LeveldbEnv::TableFile : public leveldb::RandomAccessFile {
 
   leveldb::Status Bad(uint64_t offset, const char* what) const {
     env_->NoteDamage();
-    return leveldb::Status::Corruption(
-        path_ + " offset " + std::to_string(offset), what);
+    return leveldb::Status::Corruption(Format("{} offset {}", path_, offset),
+                                       what);
   }
 
   LeveldbEnv* const env_;
@@ -259,8 +259,9 @@ strata::Status LeveldbEnv::CheckNames(const std::vector<std::string>& names) {
   for (const std::string& name : names) {
     if (IsLog(name) || IsTable(name) ||
         (IsManifest(name) && name != kFirstManifest)) {
-      return DataLossError(JoinPath(directory_, kCurrent) +
-                           " is missing, but the directory contains " + name);
+      return DataLossError(
+          Format("{} is missing, but the directory contains {}",
+                 JoinPath(directory_, kCurrent), name));
     }
   }
   return strata::Status::Ok();
@@ -316,7 +317,7 @@ StatusOr<uint64_t> LeveldbEnv::SoundBytes(const std::string& name,
   }
   if (extent.torn && *log > 0 && !HasLog(*log)) {
     return TornError(file, extent.sound_bytes,
-                     "damaged record, and missing log " + std::to_string(*log));
+                     Format("damaged record, and missing log {}", *log));
   }
   if (extent.torn) {
     torn_manifest_ = TornError(file, extent.sound_bytes, "damaged record");
@@ -333,14 +334,15 @@ strata::Status LeveldbEnv::CheckLogsContinue(const File& manifest,
   auto log = sequences_.lower_bound(first);
   if (log == sequences_.end()) return strata::Status::Ok();
   if (log->first != first) {
-    return DataLossError(manifest.path() + " needs " + PathOf(LogName(first)) +
-                         ", which is missing or empty, but " +
-                         LogName(log->first) + " has later records");
+    return DataLossError(Format(
+        "{} needs {}, which is missing or empty, but {} has later records",
+        manifest.path(), PathOf(LogName(first)), LogName(log->first)));
   }
   for (auto next = std::next(log); next != sequences_.end(); log = next++) {
     if (log->second.end == next->second.begin) continue;
-    return DataLossError(PathOf(LogName(log->first)) + " does not end where " +
-                         LogName(next->first) + " begins");
+    return DataLossError(Format("{} does not end where {} begins",
+                                PathOf(LogName(log->first)),
+                                LogName(next->first)));
   }
   return strata::Status::Ok();
 }
@@ -405,11 +407,11 @@ strata::Status LeveldbEnv::Fail(const strata::Status& status) {
   if (!failure_.ok()) return failure_;
   failure_ = AsWriteError(status);
   if (status.code() == Code::kResourceExhausted) {
-    failure_ =
-        UnavailableError(status.message() +
-                         ": LevelDB accepts no more writes until a restart")
-            .WithReason(status.reason())
-            .WithHint(status.hint());
+    failure_ = UnavailableError(
+                   Format("{}: LevelDB accepts no more writes until a restart",
+                          status.message()))
+                   .WithReason(status.reason())
+                   .WithHint(status.hint());
   }
   return failure_;
 }
@@ -478,7 +480,7 @@ leveldb::Status LeveldbEnv::NewRandomAccessFile(
   const auto size = (*file)->Size();
   if (!size.ok()) return ToLeveldb(size.status());
   if (*size == 0) {
-    return ToLeveldb(DataLossError(path + " is empty"));
+    return ToLeveldb(DataLossError(Format("{} is empty", path)));
   }
   auto mapping = (*file)->Map(*size, {});
   if (!mapping.ok()) return ToLeveldb(mapping.status());

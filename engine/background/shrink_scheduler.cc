@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
+
 namespace strata::engine {
 namespace {
 
@@ -29,13 +31,11 @@ Status BlockedError(const ShrinkProgress& at) {
   uint64_t bytes = 0;
   if (at.blocker) id = at.blocker->id;
   if (at.blocker) bytes = at.blocker->pinned_bytes;
-  return Status(Code::kAborted,
-                "the file has " + std::to_string(at.file_bytes) +
-                    " bytes, of which " + std::to_string(at.live_bytes) +
-                    " are in use; the reader of state " + std::to_string(id) +
-                    " has pinned " + std::to_string(bytes) +
-                    " of them for more than " +
-                    std::to_string(Seconds(kPatience)) + " s");
+  return Status(
+      Code::kAborted,
+      Format("the file has {} bytes, of which {} are in use; the reader of "
+             "state {} has pinned {} of them for more than {} s",
+             at.file_bytes, at.live_bytes, id, bytes, Seconds(kPatience)));
 }
 
 }  // namespace

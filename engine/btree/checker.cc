@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 
 namespace strata::engine::btree {
 
@@ -25,9 +26,8 @@ void Checker::Walk(const Mark& mark) {
   }
   const uint64_t used = std::count(reached_.begin(), reached_.end(), true);
   if (used == mark.used_pages) return;
-  Fault(DataLossError(source_.path() + ": " + std::to_string(used) +
-                      " pages are in use, but " +
-                      std::to_string(mark.used_pages) + " are recorded"));
+  Fault(DataLossError(Format("{}: {} pages are in use, but {} are recorded",
+                             source_.path(), used, mark.used_pages)));
 }
 
 void Checker::WalkFreelist(PageId id) {
@@ -187,39 +187,39 @@ bool Checker::CheckItems(PageId id, const Page& page, const Bounds& bounds,
   size_t next = kHeaderBytes + page.count() * kElementBytes;
   std::string_view last;
   for (int i = 0; i < page.count(); ++i) {
-    const auto where = [i] { return "element " + std::to_string(i) + ": "; };
+    const auto where = [i] { return Format("element {}: ", i); };
     Item item;
     if (!GetLinked(page, i, &item))
-      return Fault(id, where() + "points outside the page");
-    if (item.flags > kBucketFlag) return Fault(id, where() + "unknown flags");
-    if (item.key.empty()) return Fault(id, where() + "empty key");
+      return Fault(id, Format("{}points outside the page", where()));
+    if (item.flags > kBucketFlag)
+      return Fault(id, Format("{}unknown flags", where()));
+    if (item.key.empty()) return Fault(id, Format("{}empty key", where()));
     if (page.PositionOf(item) != next) {
-      return Fault(id,
-                   where() + "does not directly follow the previous element");
+      return Fault(id, Format("{}does not directly follow the previous element",
+                              where()));
     }
     next += item.key.size() + item.value.size();
     if (i > 0 && item.key <= last) {
-      return Fault(id, where() + "key " + Printable(item.key) +
-                           " is not greater than the previous key");
+      return Fault(id, Format("{}key {} is not greater than the previous key",
+                              where(), Printable(item.key)));
     }
     if (i == 0 && item.key < bounds.low) {
-      return Fault(id, where() + "key " + Printable(item.key) +
-                           " is less than the parent's key " +
-                           Printable(bounds.low));
+      return Fault(id,
+                   Format("{}key {} is less than the parent's key {}", where(),
+                          Printable(item.key), Printable(bounds.low)));
     }
     if (i == 0 && depth_ == CheckDepth::kStrict && !bounds.low.empty() &&
         item.key != bounds.low) {
-      return Fault(id, where() + "key " + Printable(item.key) +
-                           " differs from the parent's key " +
-                           Printable(bounds.low));
+      return Fault(id,
+                   Format("{}key {} differs from the parent's key {}", where(),
+                          Printable(item.key), Printable(bounds.low)));
     }
     last = item.key;
     items->push_back(item);
   }
   if (!items->empty() && bounds.high && last >= *bounds.high) {
-    return Fault(id, "key " + Printable(last) +
-                         " is not less than the parent's next key " +
-                         Printable(*bounds.high));
+    return Fault(id, Format("key {} is not less than the parent's next key {}",
+                            Printable(last), Printable(*bounds.high)));
   }
   return true;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "base/memory.h"
 
 namespace strata::engine::btree {
@@ -52,7 +53,7 @@ StatusOr<Bucket> ParseBucket(const PageSource& source, PageId where,
   value.remove_prefix(sizeof(BucketHeader));
   const char* reason = nullptr;
   if (!Page::Parse(value, &bucket.leaf, &reason)) {
-    return source.Damaged(where, std::string("inline bucket: ") + reason);
+    return source.Damaged(where, Format("inline bucket: {}", reason));
   }
   if (!bucket.leaf.is_leaf()) {
     return source.Damaged(where, "inline bucket: is a branch page");
@@ -99,7 +100,7 @@ StatusOr<Bucket> FindBucket(const PageSource& source, PageId root,
   ASSIGN_OR_RETURN(const auto item, FindOnLeaf(source, id, leaf, name));
   if (!item) return Bucket();
   if (item->flags != kBucketFlag) {
-    return source.Damaged(root, "'" + std::string(name) + "' is not a bucket");
+    return source.Damaged(root, Format("'{}' is not a bucket", name));
   }
   ASSIGN_OR_RETURN(Bucket bucket, ParseBucket(source, id, *item));
   if (bucket.root == 0) bucket.link = LinkTo(leaf.run());

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "base/posix/mapping_faults.h"
 #include "engine/btree/checker.h"
@@ -360,7 +361,7 @@ Status Database::WriteWith(const Batch& batch,
 
 Status Database::CheckWritable() const {
   if (!options_.read_only) return Status::Ok();
-  return FailedPreconditionError(file_->path() + ": opened read-only");
+  return FailedPreconditionError(Format("{}: opened read-only", file_->path()));
 }
 
 Status Database::Commit(const Changes& changes, bool shrink) {
@@ -401,7 +402,7 @@ Status Database::ReleasePages() {
   if (search_ != nullptr) visible.push_back(TxId(search_->meta().tx));
   std::sort(visible.begin(), visible.end());
   if (freelist_.Release(visible)) return Status::Ok();
-  return DataLossError(file_->path() + ": a page was freed twice");
+  return DataLossError(Format("{}: a page was freed twice", file_->path()));
 }
 
 Status Database::TryCommit(const Changes& changes, bool shrink, bool* decided) {
@@ -667,7 +668,7 @@ Status Database::Check(const std::function<void(const std::string&)>& report) {
   };
   std::vector<PageRun> free;
   if (!freelist_.All(&free))
-    report(file_->path() + ": a page is listed as free twice");
+    report(Format("{}: a page is listed as free twice", file_->path()));
   compare(free);
   if (current.meta().freelist != kNoFreelist) {
     auto stored = Freelist::Decode(source, PageId(current.meta().freelist));

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/format.h"
 #include "engine/btree/checker.h"
 #include "engine/btree/cursor.h"
 
@@ -144,10 +145,10 @@ void FreeSearch::Finish(const PageSource& source) {
   const uint64_t expected = found_.mark->used_pages;
   if (odd_ || used_ != expected) WalkAll(source);
   if (faults_.empty() && used_ != expected) {
-    faults_.push_back(source.Damaged(PageId(found_.slot),
-                                     "counts " + std::to_string(expected) +
-                                         " pages in use, but the trees have " +
-                                         std::to_string(used_)));
+    faults_.push_back(
+        source.Damaged(PageId(found_.slot),
+                       Format("counts {} pages in use, but the trees have {}",
+                              expected, used_)));
   }
   todo_ = std::vector<Todo>();  // "= {}" would keep their memory
   leaves_ = std::vector<bool>();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "engine/btree/page/checksum.h"
 
 namespace strata::engine::btree {
@@ -172,8 +173,7 @@ StatusOr<std::vector<PageRun>> Freelist::Decode(const PageSource& source,
   for (uint64_t i = 0; i < count; ++i, in += sizeof(uint64_t)) {
     PageId free(LoadLittle64(in));
     if (free < PageId(2) || free >= source.high_water()) {
-      return source.Damaged(
-          id, "page " + std::to_string(free.value()) + " cannot be free");
+      return source.Damaged(id, Format("page {} cannot be free", free));
     }
     PageRun& last = runs.back();
     if (runs.size() > 1 && last.first + last.count == free) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 
 namespace strata::engine::btree {
 namespace {
@@ -169,16 +170,15 @@ Status Inspection::Load() {
   for (int slot = 0; slot < 2; ++slot) {
     if (metas_.faults[slot].empty()) continue;
     AddFault(metas_.offsets[slot],
-             "meta " + std::to_string(slot) + ": " + metas_.faults[slot]);
+             Format("meta {}: {}", slot, metas_.faults[slot]));
     if (file_bytes_ < 2 * kMinPageSize) break;  // one fault, not two
   }
   const int newest = metas_.Newest();
   page_size_ = newest < 0 ? kUsualPageSize : metas_.metas[newest].page_size;
   if (newest >= 0 && metas_.metas[newest].high_water > pages()) {
-    AddFault(file_bytes_, "the file is truncated; expected " +
-                              std::to_string(metas_.metas[newest].high_water) +
-                              " pages of " + std::to_string(page_size_) +
-                              " bytes");
+    AddFault(file_bytes_,
+             Format("the file is truncated; expected {} pages of {} bytes",
+                    metas_.metas[newest].high_water, page_size_));
   }
   if (file_bytes_ == 0) return Status::Ok();
   ASSIGN_OR_RETURN(mapping_, file_->Map(file_bytes_, {.random = false}));
@@ -197,8 +197,8 @@ void Inspection::RefuseHalfMetas() {
 }
 
 void Inspection::AddFault(uint64_t offset, const std::string& what) {
-  faults_.push_back(DataLossError(path() + " offset " + std::to_string(offset) +
-                                  ": " + what));
+  faults_.push_back(
+      DataLossError(Format("{} offset {}: {}", path(), offset, what)));
 }
 
 Tree Inspection::TreeOf(int slot) const {

@@ -4,6 +4,7 @@
 #include <bit>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/memory_reserve.h"
 #include "base/memory.h"
 #include "base/posix/disk_reads.h"
@@ -55,8 +56,8 @@ Status WriteNew(Env* env, const std::string& path, uint32_t page_size) {
 StatusOr<std::unique_ptr<PageFile>> PageFile::Open(
     Env* env, const std::string& path, const BtreeOptions& options) {
   if (options.fill_fraction < 0.1 || options.fill_fraction > 1) {
-    return InvalidArgumentError("invalid fill fraction " +
-                                std::to_string(options.fill_fraction));
+    return InvalidArgumentError(Format("invalid fill fraction {}",
+                                       std::to_string(options.fill_fraction)));
   }
   ASSIGN_OR_RETURN(auto file,
                    env->Open(path, options.read_only ? OpenMode::kReadOnly
@@ -72,8 +73,7 @@ Status PageFile::Create(Env* env, const std::string& path,
       options.page_size != 0 ? options.page_size : kDefaultPageSize;
   if (!std::has_single_bit(page_size) || page_size < kMinPageSize ||
       page_size > kMaxPageSize) {
-    return InvalidArgumentError("invalid page size " +
-                                std::to_string(page_size));
+    return InvalidArgumentError(Format("invalid page size {}", page_size));
   }
   const std::string temporary = path + ".tmp";
   RETURN_IF_ERROR(WriteNew(env, temporary, page_size));
@@ -89,10 +89,9 @@ StatusOr<FoundMeta> PageFile::Load() {
   slot_ = found.slot;
   const uint64_t pages = file_bytes_ / meta.page_size;
   if (pages < meta.high_water) {
-    return DataLossError(path() + " offset " + std::to_string(file_bytes_) +
-                         ": the file is truncated; expected " +
-                         std::to_string(meta.high_water) + " pages of " +
-                         std::to_string(meta.page_size) + " bytes");
+    return DataLossError(Format(
+        "{} offset {}: the file is truncated; expected {} pages of {} bytes",
+        path(), file_bytes_, meta.high_water, meta.page_size));
   }
   // The older meta's pages are not checked; it will be overwritten soon.
   pages_ = {meta.high_water, pages};

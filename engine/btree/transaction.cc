@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "engine/backend.h"
 #include "engine/btree/page/checksum.h"
 
@@ -206,7 +207,7 @@ Status Transaction::WriteFreelist() {
   CutTail();
   std::vector<PageRun> runs;
   if (!freelist_->All(&runs)) {
-    return DataLossError(source_.path() + ": a page was freed twice");
+    return DataLossError(Format("{}: a page was freed twice", source_.path()));
   }
   const std::string list = Freelist::Encode(runs, id, pages, meta_.page_size);
   char* const run = buffers_->Take(list.size());

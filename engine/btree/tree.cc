@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/memory.h"
 #include "engine/btree/page/checksum.h"
 
@@ -43,8 +44,9 @@ void Prefetch(const PageSource& source, PageId id) {
 Status KindMismatch(const Change& change) {
   return FailedPreconditionError(
       change.flags != 0
-          ? "expected bucket " + Printable(change.key) + ", found a value"
-          : "expected a value, found a bucket at key " + Printable(change.key));
+          ? Format("expected bucket {}, found a value", Printable(change.key))
+          : Format("expected a value, found a bucket at key {}",
+                   Printable(change.key)));
 }
 
 }  // namespace
@@ -339,7 +341,8 @@ bool TreeMerge::IsOnePiece(const Node& node) const {
 
 Status TreeMerge::WritePieces(const Node& node, std::vector<Item>* items) {
   if (!node.leaf && node.items.size() < 2) {
-    return DataLossError(source_->path() + ": a branch has only one child");
+    return DataLossError(
+        Format("{}: a branch has only one child", source_->path()));
   }
   for (const Piece& piece : Pieces(node)) {
     ASSIGN_OR_RETURN(const PageRef page, sink_->WritePiece(piece));

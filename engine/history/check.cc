@@ -4,6 +4,8 @@
 #include <functional>
 #include <iterator>
 
+#include "base/format.h"
+
 namespace strata::engine::keep {
 
 Status TableChecker::Add(std::string_view key, std::string_view value) {
@@ -89,8 +91,7 @@ bool TableChecker::BufferIsUnchecked() const {
 
 Status TableChecker::Finish() const {
   const auto text = [](const Usage& usage) {
-    return std::to_string(usage.versions) + " versions in " +
-           std::to_string(usage.bytes) + " bytes";
+    return Format("{} versions in {} bytes", usage.versions, usage.bytes);
   };
   const Usage found = counted_.Total();
   bool foreign = false;
@@ -103,8 +104,9 @@ Status TableChecker::Finish() const {
   const Usage recorded = stored.Total();
   if (found.versions == recorded.versions && found.bytes == recorded.bytes)
     return Status::Ok();
-  return DataLossError("the table of kept history has " + text(found) +
-                       ", but should have " + text(recorded));
+  return DataLossError(
+      Format("the table of kept history has {}, but should have {}",
+             text(found), text(recorded)));
 }
 
 }  // namespace strata::engine::keep

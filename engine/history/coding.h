@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/key_value.h"
@@ -102,8 +103,8 @@ inline void Relative(FieldReader& read, int64_t& number, int64_t base) {
 }
 
 inline Status InvalidRow(std::string_view key) {
-  return DataLossError("the table of kept history has an invalid row: " +
-                       Printable(key));
+  return DataLossError(Format(
+      "the table of kept history has an invalid row: {}", Printable(key)));
 }
 
 // A row has a checksum of its own, because the pages that etcd writes have

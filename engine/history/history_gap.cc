@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 
@@ -16,17 +17,19 @@ std::string QuotedKey(std::string_view key) {
 }
 
 std::string KeysOfGap(const HistoryGap& gap) {
-  if (gap.end == gap.begin + '\0') return "the key " + QuotedKey(gap.begin);
+  if (gap.end == gap.begin + '\0')
+    return Format("the key {}", QuotedKey(gap.begin));
   if (gap.end == PrefixEnd(gap.begin))
-    return "the prefix " + QuotedKey(gap.begin);
+    return Format("the prefix {}", QuotedKey(gap.begin));
   const bool has_begin = gap.begin > std::string(1, '\0');
-  return "the keys" + (has_begin ? " from " + QuotedKey(gap.begin) : "") +
-         (gap.end.empty() ? "" : " before " + QuotedKey(gap.end));
+  return Format(
+      "the keys{}{}", has_begin ? Format(" from {}", QuotedKey(gap.begin)) : "",
+      gap.end.empty() ? "" : Format(" before {}", QuotedKey(gap.end)));
 }
 
 // Rounded up, so that a read at the printed time succeeds.
 std::string OldestOfGap(const HistoryGap& gap) {
-  std::string text = "revision " + std::to_string(gap.oldest_revision.value());
+  std::string text = Format("revision {}", gap.oldest_revision);
   if (!gap.oldest_time) return text;
   const auto seconds = std::chrono::ceil<std::chrono::seconds>(
       gap.oldest_time->time_since_epoch());
@@ -36,22 +39,23 @@ std::string OldestOfGap(const HistoryGap& gap) {
 }  // namespace
 
 std::string HistoryGap::ToString() const {
-  const std::string text =
-      "the history of " + KeysOfGap(*this) + " begins at " + OldestOfGap(*this);
+  const std::string text = Format("the history of {} begins at {}",
+                                  KeysOfGap(*this), OldestOfGap(*this));
   switch (cause) {
     case Cause::kNoRule:
-      return text + ": no rule keeps more";
+      return Format("{}: no rule keeps more", text);
     case Cause::kTooOld:
-      return text + ": the rule for " + QuotedKey(prefix) +
-             " reaches no further";
+      return Format("{}: the rule for {} reaches no further", text,
+                    QuotedKey(prefix));
     case Cause::kPurged:
-      return text + ": its past was purged";
+      return Format("{}: its past was purged", text);
     case Cause::kLost:
       break;
   }
-  return text +
-         ": earlier versions were lost to a compaction by etcd or an older "
-         "Strata, a full disk, or damage, or before an import";
+  return Format(
+      "{}: earlier versions were lost to a compaction by etcd or an older "
+      "Strata, a full disk, or damage, or before an import",
+      text);
 }
 
 Status errors::NotKept(const HistoryGap& gap) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/etcd_errors.h"
+#include "base/format.h"
 #include "base/status.h"
 #include "strata/keep.h"
 
@@ -75,9 +76,9 @@ inline StatusOr<std::vector<PurgedName>> NamesOf(const PurgeRequest& request) {
     all.push_back({std::string(request.key), request.prefix});
   if (all.size() + request.keys.size() + request.prefixes.size() >
       kPurgeNamesMax) {
-    return InvalidArgumentError("a purge takes at most " +
-                                std::to_string(kPurgeNamesMax) +
-                                " keys and prefixes; split the list");
+    return InvalidArgumentError(
+        Format("a purge takes at most {} keys and prefixes; split the list",
+               kPurgeNamesMax));
   }
   for (const bool is_prefix : {false, true}) {
     for (const std::string& name :

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "engine/history/coding.h"
 
@@ -92,9 +93,9 @@ Status SetRule(const KeepRule& rule, const Floor& base, Policy* policy) {
       std::cmp_greater_equal(
           std::ranges::count(regions, false, &Region::removed),
           kKeepRulesMax)) {
-    return InvalidArgumentError(
-        "a store has at most " + std::to_string(kKeepRulesMax) +
-        " rules that keep history; use shorter prefixes");
+    return InvalidArgumentError(Format(
+        "a store has at most {} rules that keep history; use shorter prefixes",
+        kKeepRulesMax));
   }
   const Floor of_key = policy->RegionOf(rule.prefix).floor;
   const Floor of_rest = Enclosing(*policy, rule.prefix, /*is_key=*/false).floor;
@@ -122,8 +123,8 @@ Status SetRule(const KeepRule& rule, const Floor& base, Policy* policy) {
 Status RemoveRule(std::string_view prefix, const Floor& base, Policy* policy) {
   Region* const region = FindRegion(prefix, policy);
   if (region == nullptr || region->removed) {
-    return NotFoundError("no rule has the prefix \"" + Printable(prefix, 256) +
-                         '"');
+    return NotFoundError(
+        Format("no rule has the prefix \"{}\"", Printable(prefix, 256)));
   }
   // The region stays for now, because a rule with a shorter prefix may take
   // over its history. FollowParents decides that.
@@ -241,10 +242,10 @@ StatusOr<bool> ChangeRules(const KeepChange& change, const Floor& base,
   if (adopts || policy->regions.size() <= most)
     return adopts || policy->RegionOf(prefix).owner != owner;
   return InvalidArgumentError(
-      "the store remembers where the history of " +
-      std::to_string(kRegionsMax) +
-      " present and removed rules begins, which is its limit; replace many of "
-      "them by one rule with the age 0 for their common prefix");
+      Format("the store remembers where the history of {} present and removed "
+             "rules begins, which is its limit; replace many of them by one "
+             "rule with the age 0 for their common prefix",
+             kRegionsMax));
 }
 
 // The proposer has counted more purges than this member, so etcd or an older
@@ -282,8 +283,8 @@ Status CheckRule(const KeepRule& rule) {
   if (rule.age < Duration::zero())
     return InvalidArgumentError("the age of a rule must not be negative");
   if (rule.prefix.size() <= kKeepPrefixBytesMax) return Status::Ok();
-  return InvalidArgumentError("the prefix of a rule has at most " +
-                              std::to_string(kKeepPrefixBytesMax) + " bytes");
+  return InvalidArgumentError(
+      Format("the prefix of a rule has at most {} bytes", kKeepPrefixBytesMax));
 }
 
 const Region& Policy::RegionOf(std::string_view key) const {

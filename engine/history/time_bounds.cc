@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "base/format.h"
 #include "engine/errors.h"
 
 namespace strata::engine {
@@ -11,12 +12,13 @@ namespace {
 std::string DescribeCandidates(const TimeBounds& bounds) {
   const std::string last = std::to_string(bounds.latest.value());
   if (bounds.earliest >= bounds.compacted) {
-    return "between revisions " + std::to_string(bounds.earliest.value()) +
-           " and " + last + "; read by revision instead";
+    return Format("between revisions {} and {}; read by revision instead",
+                  bounds.earliest, last);
   }
-  return "revision " + last + " or an earlier one. The revisions before " +
-         std::to_string(bounds.compacted.value()) +
-         " have been compacted, and can be read only from a backup";
+  return Format(
+      "revision {} or an earlier one. The revisions before {} have been "
+      "compacted, and can be read only from a backup",
+      last, bounds.compacted);
 }
 
 }  // namespace
@@ -29,8 +31,9 @@ StatusOr<Revision> TimeBounds::Exact() const {
           ? "ambiguous, because a clock jumped or members' clocks differed"
           : "unknown, because etcd or an older Strata wrote without times, "
             "a restore skipped revisions, or a repair lost their times";
-  return FailedPreconditionError("the revision at that time is " + why +
-                                 ": it is " + DescribeCandidates(*this))
+  return FailedPreconditionError(
+             Format("the revision at that time is {}: it is {}", why,
+                    DescribeCandidates(*this)))
       .WithReason(ambiguous ? Reason::kAmbiguousTime
                             : Reason::kTimeNotRecorded);
 }

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "engine/index/layer_merge.h"
 #include "engine/index/merge_cursor.h"
 
@@ -94,8 +95,8 @@ template <typename Complete>
     if (found) previous = record.newest;
   }
   if (previous.id >= change->newest.id) [[unlikely]] {
-    return DataLossError("the key table is out of order at revision " +
-                         std::to_string(change->newest.id.main.value()));
+    return DataLossError(Format("the key table is out of order at revision {}",
+                                change->newest.id.main));
   }
   change->live_before = !previous.tombstone();
   change->LimitValue(options_.value_bytes);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/memory.h"
 #include "engine/index/checksum.h"
 #include "engine/index/read_probe.h"
@@ -226,11 +227,10 @@ StatusOr<std::string_view> ReadState::Value(const KeyState& key,
     if (value && crc32c::Value(*value) == key.checksum) return *value;
     ASSIGN_OR_RETURN(value, view->Get(Table::kKey, stored.view()));
   }
-  return DataLossError(
-      std::string(value ? "the key table has a checksum mismatch at"
-                        : "the key table is missing") +
-      " revision " + std::to_string(id.main.value()) + "." +
-      std::to_string(id.sub));
+  return DataLossError(Format("{} revision {}.{}",
+                              value ? "the key table has a checksum mismatch at"
+                                    : "the key table is missing",
+                              id.main, id.sub));
 }
 
 StatusOr<std::optional<std::string>> ReadState::Record(

@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "base/crc32c_copy.h"
+#include "base/format.h"
 #include "base/memory.h"
 #include "base/posix/disk_reads.h"
 #include "engine/index/read_probe.h"
@@ -217,7 +218,7 @@ StatusOr<SortedRun::Pointer> SortedRun::Open(File* file, uint64_t id,
   run->path_ = file->path();
   ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   if (size < sizeof(footer_)) {
-    return DataLossError(run->path_ + ": the file is truncated");
+    return DataLossError(Format("{}: the file is truncated", run->path_));
   }
   RETURN_IF_ERROR(run->Map(file, size, residence));
   RETURN_IF_ERROR(run->ReadFooter());
@@ -257,7 +258,7 @@ Status SortedRun::ReadFooter() {
   if (!Copy(bytes() - sizeof(footer_), sizeof(footer_), &footer_))
     return damage();
   if (!run_format::Footer::IsReadable(footer_.version) || footer_.id != id_) {
-    return DataLossError(path_ + ": unexpected version or file id");
+    return DataLossError(Format("{}: unexpected version or file id", path_));
   }
   const uint64_t footer_at = bytes() - sizeof(footer_);
   if (!footer_.FitsBefore(footer_at)) {
@@ -315,8 +316,8 @@ std::optional<uint64_t> SortedRun::file_id() const {
 Status SortedRun::damage() const {
   const uint64_t offset = damaged_at_;
   if (offset == kUndamaged) return Status::Ok();
-  return DataLossError(path_ + " offset " + std::to_string(offset) +
-                       ": checksum mismatch");
+  return DataLossError(
+      Format("{} offset {}: checksum mismatch", path_, offset));
 }
 
 bool SortedRun::Fail(uint64_t offset) const {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/format.h"
 #include "engine/index/key_cursor.h"
 #include "engine/index/merge_cursor.h"
 #include "engine/index/read_probe.h"
@@ -156,8 +157,9 @@ Status ChangedKeys::ScanStored(const ReadState& state, size_t* work) {
        rows->Valid(); rows->Next()) {
     bool tombstone = false;
     if (!ParseRevisionKey(rows->key(), &scan_.next, &tombstone)) {
-      return DataLossError("the key table has a key that is not a revision: " +
-                           Printable(rows->key()));
+      return DataLossError(
+          Format("the key table has a key that is not a revision: {}",
+                 Printable(rows->key())));
     }
     if (scan_.next.main >= end) break;
     if (*work >= kSearchWork) return Status::Ok();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/limits.h"
 #include "engine/errors.h"
 #include "engine/index/key_cursor.h"
@@ -63,8 +64,9 @@ Status AddView(const View& view, Revision at, Hasher* hasher) {
     ChangeId id;
     bool tombstone;
     if (!ParseRevisionKey(iterator->key(), &id, &tombstone)) {
-      return DataLossError("the key table has a key that is not a revision: " +
-                           Printable(iterator->key()));
+      return DataLossError(
+          Format("the key table has a key that is not a revision: {}",
+                 Printable(iterator->key())));
     }
     if (id.main > at) return Status::Ok();
     hasher->Add(id, tombstone, iterator->value());

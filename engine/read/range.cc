@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "base/limits.h"
 #include "engine/key_value.h"
 #include "engine/read/selection.h"
@@ -25,8 +26,8 @@ std::string_view Keep(std::string bytes, std::shared_ptr<Copies>* copies) {
 Status DropValue(std::string_view* bytes, std::shared_ptr<Copies>* copies) {
   std::string_view before, after;
   if (!SplitAtValue(*bytes, &before, &after)) {
-    return DataLossError("a stored value is not a valid KeyValue: " +
-                         Printable(*bytes));
+    return DataLossError(Format("a stored value is not a valid KeyValue: {}",
+                                Printable(*bytes)));
   }
   *bytes = before;
   if (after.empty()) return Status::Ok();

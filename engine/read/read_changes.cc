@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/format.h"
 #include "engine/arena.h"
 #include "engine/errors.h"
 #include "engine/index/read_probe.h"
@@ -55,8 +56,9 @@ Status ReadStored(const ChangeRequest& request, const View& view, Revision end,
        iterator->Valid(); iterator->Next()) {
     Change change;
     if (!ParseRevisionKey(iterator->key(), &change.id, &change.tombstone)) {
-      return DataLossError("the key table has a key that is not a revision: " +
-                           Printable(iterator->key()));
+      return DataLossError(
+          Format("the key table has a key that is not a revision: {}",
+                 Printable(iterator->key())));
     }
     const Revision main = change.id.main;
     if (main >= end) break;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/crc32c_copy.h"
+#include "base/format.h"
 #include "base/memory.h"
 #include "base/posix/mapping_faults.h"
 #include "engine/index/read_probe.h"
@@ -193,7 +194,7 @@ Status RowReader::SearchForNext() {
   const StatusOr<std::string_view> found =
       keyspace_.Value(*state, {.id = wanted.id, .checksum = wanted.checksum});
   if (IsDamage(found.status())) {
-    return found.status().WithContext("key " + Printable(wanted.key));
+    return found.status().WithContext(Format("key {}", Printable(wanted.key)));
   }
   ASSIGN_OR_RETURN(const std::string_view row, found);
   if (wanted.place.known() && !compressed_) {  // the row has moved

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/format.h"
 #include "engine/read/read_changes.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/restore_batch.h"
@@ -87,8 +88,9 @@ Status DamageHandler::Recover(const Status& error, uint64_t before, Wait wait,
   if (!damaged) return Status::Ok();
   if (wait == Wait::kIfShort && !failed_ &&
       backend_->Sizes().in_use_bytes > options_.index_file.rebuild_wait_bytes) {
-    return UnavailableError("the key index is being rebuilt after damage (" +
-                            error.message() + "); try again shortly");
+    return UnavailableError(Format(
+        "the key index is being rebuilt after damage ({}); try again shortly",
+        error.message()));
   }
   const MutexLock lock(&mutex_);
   return RebuildIfDamaged();
@@ -136,7 +138,8 @@ Status DamageHandler::RebuildIfDamaged() {
       logger_->Info("rebuilt the key index", {{"ms", took.count()}});
       return Status::Ok();
     }
-    error_ = DataLossError("cannot rebuild the key index: " + status.message());
+    error_ = DataLossError(
+        Format("cannot rebuild the key index: {}", status.message()));
     failed_ = true;
   }
   ReportBackend(error_);

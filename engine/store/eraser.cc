@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/format.h"
 #include "engine/convertible.h"
 #include "engine/history/state/kept_state.h"
 #include "engine/index/run_format.h"
@@ -146,17 +147,16 @@ Eraser::Outcome Eraser::PollCompaction(Revision at, Request* request) const {
       keyspace_->pins.MayCompact(keyspace_->compact_revision())) {
     request->moved_at = now;
   }
-  const std::string compaction =
-      "the compaction at revision " + std::to_string(at.value());
+  const std::string compaction = Format("the compaction at revision {}", at);
   if (now - request->moved_at >= kPurgePatience) {
-    return Status(Code::kAborted,
-                  "an older view, iterator or read has held back " +
-                      compaction + " for more than 30 s");
+    return Status(Code::kAborted, Format("an older view, iterator or read has "
+                                         "held back {} for more than 30 s",
+                                         compaction));
   }
   if (now - request->began < kCompactionPatience) return std::nullopt;
-  return UnavailableError(compaction +
-                          " has not finished within 10 minutes; it continues, "
-                          "so try again later");
+  return UnavailableError(Format(
+      "{} has not finished within 10 minutes; it continues, so try again later",
+      compaction));
 }
 
 Eraser::Outcome Eraser::PollIndex(Request* request) {
@@ -181,7 +181,7 @@ Eraser::Outcome Eraser::PollIndex(Request* request) {
   }
   keeper_->Wake();
   if (now - request->moved_at < kPurgePatience) return std::nullopt;
-  return UnavailableError("cannot remove " + request->stale.front());
+  return UnavailableError(Format("cannot remove {}", request->stale.front()));
 }
 
 Status Eraser::BeginMerge(Request* request) {
@@ -222,8 +222,10 @@ Status Eraser::CheckMerge(Request* request) {
       !layers.empty() && layers.front()->file_id() == request->output;
   request->phase = merged ? Request::Phase::kRemove : Request::Phase::kBegin;
   if (merged || ++request->merges < kMaxPurgeMerges) return Status::Ok();
-  return UnavailableError("cannot rewrite the key index in " + directory_ +
-                          "; make sure that the disk has space for a copy");
+  return UnavailableError(
+      Format("cannot rewrite the key index in {}; make sure that the disk has "
+             "space for a copy",
+             directory_));
 }
 
 }  // namespace strata::engine

@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/format.h"
 #include "base/wire.h"
 
 namespace strata::engine {
@@ -35,8 +36,8 @@ StatusOr<LeaseRecord> DecodeLeaseRecord(std::string_view bytes) {
     if (field.number == kRemainingTtl) record.remaining_seconds = number;
   }
   if (!reader.ok() || record.id == LeaseId(0)) {
-    return DataLossError("the lease table has an invalid record: " +
-                         Printable(bytes));
+    return DataLossError(
+        Format("the lease table has an invalid record: {}", Printable(bytes)));
   }
   return record;
 }

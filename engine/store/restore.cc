@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
 #include "engine/store/index_builder.h"
@@ -17,8 +18,8 @@ StatusOr<uint64_t> ReadNumber(const View& view, std::string_view name) {
   ASSIGN_OR_RETURN(auto bytes, view.Get(Table::kMeta, name));
   if (!bytes.has_value()) return uint64_t{0};
   if (bytes->size() != 8) {
-    return DataLossError("meta record " + std::string(name) + " has " +
-                         std::to_string(bytes->size()) + " bytes, not 8");
+    return DataLossError(
+        Format("meta record {} has {} bytes, not 8", name, bytes->size()));
   }
   return LoadBig64(bytes->data());
 }
@@ -29,9 +30,8 @@ Status RestoreLeases(const View& view, LeaseTable* leases) {
     ASSIGN_OR_RETURN(const LeaseRecord lease,
                      DecodeLeaseRecord(iterator->value()));
     if (iterator->key() != LeaseRecordKey(lease.id)) {
-      return DataLossError("the lease table has lease " +
-                           std::to_string(lease.id.value()) +
-                           " under the wrong key");
+      return DataLossError(
+          Format("the lease table has lease {} under the wrong key", lease.id));
     }
     leases->Grant(lease);
   }
@@ -57,8 +57,8 @@ StatusOr<Revision> ReadCompaction(const View& view, std::string_view name) {
   ChangeId id;
   bool tombstone;
   if (!ParseRevisionKey(*bytes, &id, &tombstone)) {
-    return DataLossError("meta record " + std::string(name) +
-                         " is not a revision: " + Printable(*bytes));
+    return DataLossError(Format("meta record {} is not a revision: {}", name,
+                                Printable(*bytes)));
   }
   return id.main;
 }

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 
 namespace strata::engine {
 namespace {
@@ -25,8 +26,8 @@ StatusOr<KeyRecord> Decode(std::string_view key, std::string_view value) {
   ChangeId id;
   bool tombstone;
   if (!ParseRevisionKey(key, &id, &tombstone)) {
-    return DataLossError("the key table has a key that is not a revision: " +
-                         Printable(key));
+    return DataLossError(Format(
+        "the key table has a key that is not a revision: {}", Printable(key)));
   }
   return RestoreBatch::RowOf(id, tombstone, value);
 }

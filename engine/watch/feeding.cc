@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/host/fault_domain.h"
 #include "base/limits.h"
 #include "base/memory.h"
@@ -521,10 +522,10 @@ void WatchHubImpl::Deliver(const LargeRevision& large, LargeDelivery delivery,
 void WatchHubImpl::RefuseTooLarge(const std::vector<Watcher*>& watchers,
                                   Revision revision, Fed* fed) {
   if (watchers.empty()) return;
-  const std::string reason =
-      "etcdserver: too many requests (the previous values of revision " +
-      std::to_string(revision.value()) +
-      " do not fit in memory; watch fewer keys, or without prev_kv)";
+  const std::string reason = Format(
+      "etcdserver: too many requests (the previous values of revision {} do "
+      "not fit in memory; watch fewer keys, or without prev_kv)",
+      revision);
   logger_->Warn("canceled watchers",
                 {{"watchers", watchers.size()}, {"reason", reason}});
   for (Watcher* watcher : watchers) {

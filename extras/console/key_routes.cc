@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/base64.h"
+#include "base/format.h"
 #include "base/limits.h"
 #include "base/numbers.h"
 #include "base/strings.h"
@@ -57,13 +58,13 @@ class Question {
     const std::string text = Text(name);
     StatusOr<std::string> bytes = DecodeBase64(text);
     if (bytes.ok()) return bytes;
-    return InvalidArgumentError(std::string(name) + " is not valid base64");
+    return InvalidArgumentError(Format("{} is not valid base64", name));
   }
   StatusOr<int64_t> Number(const char* name) const {
     const std::string text = Text(name);
     const auto value = ParseInteger<int64_t>(text.empty() ? "0" : text);
     if (value.has_value()) return *value;
-    return InvalidArgumentError(std::string(name) + " is not a number");
+    return InvalidArgumentError(Format("{} is not a number", name));
   }
   StatusOr<Revision> AtRevision() const {
     ASSIGN_OR_RETURN(const int64_t number, Number("revision"));

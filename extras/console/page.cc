@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/format.h"
 #include "extras/console/answer.h"
 #include "rpc/http/embedded.h"
 #include "rpc/http/gzip.h"
@@ -36,8 +37,8 @@ std::string Scripts() {
   std::string links;
   for (const rpc::EmbeddedFile& file : ConsoleFiles()) {
     if (!file.name.ends_with(".js")) continue;
-    links += (links.empty() ? "<console/" : ", <console/") +
-             std::string(file.name) + ">; rel=modulepreload";
+    links += Format("{}{}>; rel=modulepreload",
+                    links.empty() ? "<console/" : ", <console/", file.name);
   }
   return links;
 }

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "base/numbers.h"
 #include "extras/console/answer.h"
@@ -48,8 +49,8 @@ StatusOr<uint64_t> QueryNumber(const rpc::HttpRequest& request,
   if (values.empty()) return missing;
   const auto number = ParseInteger<uint64_t>(values[0], base);
   if (number.has_value()) return *number;
-  return InvalidArgumentError(name + " is not a " +
-                              (base == 16 ? "hexadecimal ID" : "number"));
+  return InvalidArgumentError(
+      Format("{} is not a {}", name, base == 16 ? "hexadecimal ID" : "number"));
 }
 
 StatusOr<ReportQuery> ParseReportQuery(const rpc::HttpRequest& request,

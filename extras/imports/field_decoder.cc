@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/base64.h"
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -107,9 +108,9 @@ StatusOr<std::string> FieldDecoder::Decode(const text::RowReader& file,
   std::string_view encoding = encoding_;
   if (suffixed != nullptr && (field == nullptr || !IsUnset(suffixed))) {
     if (!IsUnset(field))
-      return InvalidArgumentError("there are both " + QuotedShort(field->name) +
-                                  " and " + QuotedShort(suffixed->name) +
-                                  "; remove one");
+      return InvalidArgumentError(Format("there are both {} and {}; remove one",
+                                         QuotedShort(field->name),
+                                         QuotedShort(suffixed->name)));
     field = suffixed;
     encoding = "base64";
   } else if (field == nullptr || !any_json) {
@@ -124,9 +125,9 @@ StatusOr<std::string> FieldDecoder::Decode(const text::RowReader& file,
   std::optional<std::string> bytes = FromEncoding(encoding, field->text);
   if (bytes && (field->kind == Field::Kind::kString || encoding == "escaped"))
     return *std::move(bytes);
-  return InvalidArgumentError("the field " + QuotedShort(field->name) +
-                              " is not " + std::string(encoding) + ": " +
-                              QuotedShort(field->text));
+  return InvalidArgumentError(Format("the field {} is not {}: {}",
+                                     QuotedShort(field->name), encoding,
+                                     QuotedShort(field->text)));
 }
 
 // In JSON the content alone refuses nothing, because `db export` may have
@@ -141,13 +142,13 @@ Status FieldDecoder::CheckIsText(const text::RowReader& file,
     if ((of_etcd || (role_ == "value" && row.Find("flags") != nullptr &&
                      row.Find("key") != nullptr)) &&
         DecodeBase64(field).ok())
-      return InvalidArgumentError(std::string(of_etcd ? "etcd" : "Consul") +
-                                  " writes such records with the " + role_ +
-                                  " in base64" + Advice("base64"));
+      return InvalidArgumentError(
+          Format("{} writes such records with the {} in base64{}",
+                 of_etcd ? "etcd" : "Consul", role_, Advice("base64")));
   } else if (is_marked && !field.starts_with("0x")) {
-    return InvalidArgumentError(QuotedShort(field) +
-                                " looks like a database's form of bytes" +
-                                Advice("hex"));
+    return InvalidArgumentError(
+        Format("{} looks like a database's form of bytes{}", QuotedShort(field),
+               Advice("hex")));
   } else if (file.has_tabs() && field.contains('\\') && FromEscapes(field)) {
     return LooksEscaped(field);
   } else if (field.contains("\\x") && FromEscapes(field)) {
@@ -177,33 +178,35 @@ StatusOr<std::optional<std::string>> FieldDecoder::DecodeMember(
     return std::optional(field);
   }
   if (plain ? IsUtf8(*plain) : field == "\\N") return plain;
-  return InvalidArgumentError(QuotedShort(field) + " is not escaped UTF-8");
+  return InvalidArgumentError(
+      Format("{} is not escaped UTF-8", QuotedShort(field)));
 }
 
 Status FieldDecoder::LooksEscaped(std::string_view field) const {
-  return InvalidArgumentError(QuotedShort(field) +
-                              " looks escaped, as by PostgreSQL or MySQL" +
-                              Advice("escaped"));
+  return InvalidArgumentError(
+      Format("{} looks escaped, as by PostgreSQL or MySQL{}",
+             QuotedShort(field), Advice("escaped")));
 }
 
 std::string FieldDecoder::Advice(std::string_view encoding) const {
-  const std::string flag = "--" + role_ + "-encoding ";
-  return "; pass " + flag + std::string(encoding) + " to decode it, or " +
-         flag + "text to store it as it is";
+  const std::string flag = Format("--{}-encoding ", role_);
+  return Format("; pass {}{} to decode it, or {}text to store it as it is",
+                flag, encoding, flag);
 }
 
 std::string FieldDecoder::Warning() const {
   if (any_escaped_)
-    return "Warning: a " + role_ + " looks escaped, as by Redis" +
-           Advice("escaped") + "\n";
+    return Format("Warning: a {} looks escaped, as by Redis{}\n", role_,
+                  Advice("escaped"));
   if (seen_bytes_ > 0 && all_sql_)
-    return "Warning: each " + role_ +
-           " is in single quotes, which were stored too; export CSV or JSON "
-           "instead of SQL\n";
+    return Format(
+        "Warning: each {} is in single quotes, which were stored too; export "
+        "CSV or JSON instead of SQL\n",
+        role_);
   if (seen_bytes_ < kTellingBytes || !(all_hex_ || all_base64_)) return "";
   const char* const encoding = all_hex_ ? "hex" : "base64";
-  return "Warning: each " + role_ + " looks like " + encoding +
-         ", and was stored as it is" + Advice(encoding) + "\n";
+  return Format("Warning: each {} looks like {}, and was stored as it is{}\n",
+                role_, encoding, Advice(encoding));
 }
 
 }  // namespace strata::utl

@@ -6,6 +6,7 @@
 
 #include "base/cli/point_in_time.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/local_zone.h"
 #include "base/numbers.h"
 #include "base/strings.h"
@@ -94,10 +95,9 @@ Status HistoryReader::CheckEnd() const {
     return InvalidArgumentError(
         "the export lacks its last line, so it is incomplete");
   if (is_export_ || first_micros_ <= micros_) return Status::Ok();
-  return InvalidArgumentError(
-      "the rows are out of order: the last has the time " +
-      MicrosText(micros_) + ", and the first " + MicrosText(first_micros_) +
-      kOrderAdvice);
+  return InvalidArgumentError(Format(
+      "the rows are out of order: the last has the time {}, and the first {}{}",
+      MicrosText(micros_), MicrosText(first_micros_), kOrderAdvice));
 }
 
 Status HistoryReader::ReadRules() {
@@ -115,9 +115,9 @@ Status HistoryReader::ReadPurgedRevision() {
   if (field == nullptr) return Status::Ok();
   purged_revision_ = ParseInteger<int64_t>(field->text).value_or(-1);
   if (purged_revision_ >= 0) return Status::Ok();
-  return InvalidArgumentError(
-      "the purged_revision " + QuotedShort(field->text) +
-      " is not a revision; correct it, or export again");
+  return InvalidArgumentError(Format(
+      "the purged_revision {} is not a revision; correct it, or export again",
+      QuotedShort(field->text)));
 }
 
 StatusOr<bool> HistoryReader::ReadFrame() {
@@ -127,9 +127,9 @@ StatusOr<bool> HistoryReader::ReadFrame() {
         "this follows the end of the export; import one at a time");
   if (const auto* mark = ++rows_ == 1 ? row.Find(kHistoryMark) : nullptr) {
     if (mark->text != "1")
-      return InvalidArgumentError("the export has the format " +
-                                  QuotedShort(mark->text) +
-                                  ", and this release reads only 1");
+      return InvalidArgumentError(
+          Format("the export has the format {}, and this release reads only 1",
+                 QuotedShort(mark->text)));
     is_export_ = true;
     RETURN_IF_ERROR(ReadRules());
     RETURN_IF_ERROR(ReadPurgedRevision());
@@ -139,10 +139,10 @@ StatusOr<bool> HistoryReader::ReadFrame() {
   if (count == nullptr) return true;
   ended_ = true;
   if (count->text == std::to_string(changes_)) return false;
-  return InvalidArgumentError("the export had " + QuotedShort(count->text) +
-                              " changes, but the file has " +
-                              std::to_string(changes_) +
-                              "; if you have edited it, correct this line");
+  return InvalidArgumentError(
+      Format("the export had {} changes, but the file has {}; if you have "
+             "edited it, correct this line",
+             QuotedShort(count->text), changes_));
 }
 
 // PostgreSQL's COPY writes a null as \N, and the clients of MariaDB and MySQL
@@ -200,14 +200,14 @@ StatusOr<bool> HistoryReader::ReadChange(HistoryLine* line) {
   line->is_update = operation == Operation::kUpdate;
   auto value = records_.Value();
   if (!value.ok() && !has_value && !layout_.deleted)
-    return value.status().WithMessage(value.status().message() +
-                                      ". A deletion needs --deleted-field");
+    return value.status().WithMessage(Format(
+        "{}. A deletion needs --deleted-field", value.status().message()));
   if (!value.ok() && !has_value && operation == Operation::kInsert &&
       records_.row().Find(names.value) != nullptr)
     return value.status().WithMessage(
-        value.status().message() +
-        ". A table that stores the row before each change needs another query "
-        "instead (docs/records.md)");
+        Format("{}. A table that stores the row before each change needs "
+               "another query instead (docs/records.md)",
+               value.status().message()));
   RETURN_IF_ERROR(value.status());
   if (!*value) return false;
   line->record.value = **std::move(value);
@@ -243,8 +243,8 @@ Status HistoryReader::ReadStamp(HistoryLine* line) {
   if (is_export_) {
     const int64_t revision = ParseInteger<int64_t>(line->revision).value_or(-1);
     if (revision < std::exchange(revision_, revision))
-      return InvalidArgumentError(
-          "the revision " + QuotedShort(line->revision) + " is out of order");
+      return InvalidArgumentError(Format("the revision {} is out of order",
+                                         QuotedShort(line->revision)));
     // A change that etcd has written has no time.
     if (row.Find("time") == nullptr) return Status::Ok();
   }
@@ -254,24 +254,24 @@ Status HistoryReader::ReadStamp(HistoryLine* line) {
   if (!is_export_) return CheckTableTime(*time, line->micros);
   if (previous <= line->micros || row.Find("clock_went_back") != nullptr)
     return Status::Ok();
-  return InvalidArgumentError("the time " + QuotedShort(time->text) +
-                              " is out of order: the previous change has " +
-                              MicrosText(previous) +
-                              "; keep the lines of an export in their order");
+  return InvalidArgumentError(
+      Format("the time {} is out of order: the previous change has {}; keep "
+             "the lines of an export in their order",
+             QuotedShort(time->text), MicrosText(previous)));
 }
 
 Status HistoryReader::CheckTableTime(const text::DataRow::Field& time,
                                      int64_t micros) {
   if (micros > text::SystemNanos() / 1000 + kClockSkewMicros)
-    return InvalidArgumentError("the time " + QuotedShort(time.text) +
-                                " is in the future; check it and --time-zone");
+    return InvalidArgumentError(
+        Format("the time {} is in the future; check it and --time-zone",
+               QuotedShort(time.text)));
   if (first_micros_ == 0) first_micros_ = micros;
   latest_micros_ = std::max(latest_micros_, micros);
   if (latest_micros_ - micros <= kTransactionMicrosMax) return Status::Ok();
-  return InvalidArgumentError(
-      "the time " + QuotedShort(time.text) +
-      " is out of order by more than a day: an earlier row has " +
-      MicrosText(latest_micros_) + kOrderAdvice);
+  return InvalidArgumentError(Format(
+      "the time {} is out of order by more than a day: an earlier row has {}{}",
+      QuotedShort(time.text), MicrosText(latest_micros_), kOrderAdvice));
 }
 
 // The clock shows 2:30 twice when summer time ends. Such a time is the first
@@ -296,9 +296,10 @@ StatusOr<int64_t> HistoryReader::MicrosOf(const text::DataRow::Field& time) {
   if (!micros && !nanos) {
     nanos = ParseTimestamp(word + (!word.contains(':') ? "T00:00:00Z" : "Z"));
     if (nanos && layout_.time_zone.empty())
-      return InvalidArgumentError("the time " + QuotedShort(word) +
-                                  " has no zone; pass --time-zone utc, as for "
-                                  "SQLite's times, or --time-zone local");
+      return InvalidArgumentError(
+          Format("the time {} has no zone; pass --time-zone utc, as for "
+                 "SQLite's times, or --time-zone local",
+                 QuotedShort(word)));
     if (nanos && layout_.time_zone == "local") {
       ASSIGN_OR_RETURN(nanos, LocalNanos(word, *nanos));
     }
@@ -309,9 +310,9 @@ StatusOr<int64_t> HistoryReader::MicrosOf(const text::DataRow::Field& time) {
   if (micros == 0) micros = 1;
   if (micros && engine::Stamp{*micros}.known()) return *micros;
   return InvalidArgumentError(
-      "the field " + QuotedShort(time.name) + " is " + QuotedShort(word) +
-      ", and not a time since 1970, such as 2026-03-01T14:00:05Z or "
-      "1772370000");
+      Format("the field {} is {}, and not a time since 1970, such as "
+             "2026-03-01T14:00:05Z or 1772370000",
+             QuotedShort(time.name), QuotedShort(word)));
 }
 
 // Fails if the table lacks the field for the author or for deletions, but has a
@@ -332,9 +333,9 @@ Status HistoryReader::CheckUnusedFields() const {
       return row.Require(*name, flag).status();
     if (unused == nullptr) continue;
     return InvalidArgumentError(
-        "there is no field " + QuotedShort(*name) + ", and " +
-        QuotedShort(unused->name) + " is not used; pass " + flag +
-        " with the right name, or with '' if there is none");
+        Format("there is no field {}, and {} is not used; pass {} with the "
+               "right name, or with '' if there is none",
+               QuotedShort(*name), QuotedShort(unused->name), flag));
   }
   return Status::Ok();
 }
@@ -348,21 +349,21 @@ void HistoryReader::NoteIgnoredFields() {
                              "transaction_id", "rev"});
       id != nullptr && layout_.revision.empty() &&
       id != row.Find(records_.layout().key)) {
-    field_warnings_ +=
-        "Warning: the rows were grouped by their time and author. If " +
-        QuotedShort(id->name) +
-        " is the ID of a transaction, import again with it as "
-        "--revision-field, so that no transaction is split\n";
+    field_warnings_ += Format(
+        "Warning: the rows were grouped by their time and author. If {} is the "
+        "ID of a transaction, import again with it as --revision-field, so "
+        "that no transaction is split\n",
+        QuotedShort(id->name));
   }
   if (const auto* const end = FindAnyField(
           row, {"row_end", "valid_to", "valid_until", "sys_period"});
       end != nullptr &&
       row.Find(layout_.deleted.value_or("deleted")) == nullptr) {
-    field_warnings_ +=
-        "Warning: the field " + QuotedShort(end->name) +
-        " was ignored. If it ends a version, deleted rows have come back; "
-        "import again with the query for versioned tables "
-        "(docs/records-reference.md)\n";
+    field_warnings_ += Format(
+        "Warning: the field {} was ignored. If it ends a version, deleted rows "
+        "have come back; import again with the query for versioned tables "
+        "(docs/records-reference.md)\n",
+        QuotedShort(end->name));
   }
 }
 
@@ -388,16 +389,18 @@ std::string HistoryReader::Warnings() const {
   std::string lines =
       records_.Warnings() + operations_.Warnings() + field_warnings_;
   if (misplaced_line_ > 0) {
-    lines += "Warning: the row in line " + std::to_string(misplaced_line_) +
-             " has a lower ID than an earlier row of its key, so values may be "
-             "stale; import again with the rows sorted by their ID, and not by "
-             "time\n";
+    lines += Format(
+        "Warning: the row in line {} has a lower ID than an earlier row of its "
+        "key, so values may be stale; import again with the rows sorted by "
+        "their ID, and not by time\n",
+        misplaced_line_);
   }
   if (repeated_times_ == 0) return lines;
-  return lines + "Warning: the local clock has shown the time of " +
-         text::Counted(repeated_times_, "row") +
-         " twice. The order of the rows has decided, so such a time may be an "
-         "hour off; to avoid that, export the times with their offsets\n";
+  return Format(
+      "{}Warning: the local clock has shown the time of {} twice. The order of "
+      "the rows has decided, so such a time may be an hour off; to avoid that, "
+      "export the times with their offsets\n",
+      lines, text::Counted(repeated_times_, "row"));
 }
 
 }  // namespace strata::utl

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "base/cli/encoding.h"
+#include "base/format.h"
 
 namespace strata::text {
 namespace {
@@ -50,8 +51,8 @@ StatusOr<std::string_view> LineReader::Next() {
     const std::string_view rest = std::string_view(text_).substr(next_);
     size += std::strcspn(text_.c_str() + next_ + size, "\r\n");  // or to a NUL
     if (size > max_line_bytes_) {
-      return InvalidArgumentError("it is longer than " +
-                                  std::to_string(max_line_bytes_) + " bytes");
+      return InvalidArgumentError(
+          Format("it is longer than {} bytes", max_line_bytes_));
     }
     const std::string_view end = rest.substr(size, 2);
     if (end.starts_with('\0')) {

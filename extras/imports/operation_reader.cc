@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 
@@ -20,7 +21,7 @@ std::optional<Operation> OperationOfWord(const std::string& word) {
        " 1 true t yes y - d del delete deleted destroy destroyed remove "
        "removed "}};
   if (word.contains(' ')) return std::nullopt;
-  const std::string padded = " " + word + " ";
+  const std::string padded = Format(" {} ", word);
   for (const auto& [operation, words] : kWords) {
     if (words.contains(padded)) return operation;
   }
@@ -65,23 +66,23 @@ StatusOr<Operation> OperationReader::Decode(const text::DataRow::Field& field,
   has_git_letters_ |= word == "a" || word == "m";
   if (word == "t" && has_git_letters_) return Operation::kUpdate;
   if (const auto operation = OperationOfWord(word)) return *operation;
-  return InvalidArgumentError(
-      "the field " + QuotedShort(field.name) + " is " +
-      QuotedShort(field.text) + ", which is not a known operation; " +
-      (word == "2" ? "if 0, 1 and 2 mean insert, update and delete, as in "
-                     "Envers, name the column revtype. Otherwise "
-                   : "") +
-      "let the query write insert, update, or delete for a deletion, as with "
-      "SQL's CASE");
+  return InvalidArgumentError(Format(
+      "the field {} is {}, which is not a known operation; {}let the query "
+      "write insert, update, or delete for a deletion, as with SQL's CASE",
+      QuotedShort(field.name), QuotedShort(field.text),
+      word == "2" ? "if 0, 1 and 2 mean insert, update and delete, as in "
+                    "Envers, name the column revtype. Otherwise "
+                  : ""));
 }
 
 std::string OperationReader::Warnings() const {
   std::string lines;
   if (!numbered_field_.empty()) {
-    lines += "Warning: 1 in the field " + QuotedShort(numbered_field_) +
-             " was read as a deletion, although such rows have values. If it "
-             "means an update, as in Envers, name the column revtype, and "
-             "import again\n";
+    lines += Format(
+        "Warning: 1 in the field {} was read as a deletion, although such rows "
+        "have values. If it means an update, as in Envers, name the column "
+        "revtype, and import again\n",
+        QuotedShort(numbered_field_));
   }
   if (has_insertions_ && !has_inserted_value_ && has_updated_value_) {
     lines +=

@@ -7,6 +7,7 @@
 #include "base/base64.h"
 #include "base/cli/point_in_time.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -115,10 +116,10 @@ Status RecordReader::ChooseKey() {
   if (Has(layout_.key)) return Status::Ok();
   if (file_.is_json() &&
       (Has("Items") || (Has("Item") && row_.fields.size() == 1))) {
-    return InvalidArgumentError("there is no field " +
-                                QuotedShort(layout_.key) +
-                                "; pass --key-field, or take DynamoDB's "
-                                "records with `jq -c '.Item // .Items[]'`");
+    return InvalidArgumentError(
+        Format("there is no field {}; pass --key-field, or take DynamoDB's "
+               "records with `jq -c '.Item // .Items[]'`",
+               QuotedShort(layout_.key)));
   }
   if (Has("kvs")) {
     return InvalidArgumentError(
@@ -154,9 +155,9 @@ StatusOr<std::string> RecordReader::Key() {
 StatusOr<std::optional<std::string>> RecordReader::WholeRow() const {
   const std::string& encoding = given_.value_encoding;
   if (IsBinary(encoding) || (file_.is_json() && encoding == "escaped"))
-    return InvalidArgumentError(
-        "--value-encoding " + encoding +
-        " is for one field; name it with --value-field");
+    return InvalidArgumentError(Format(
+        "--value-encoding {} is for one field; name it with --value-field",
+        encoding));
   if (file_.is_json()) return std::optional(row_.text);
   Json object;
   for (const RowField& field : row_.fields) {
@@ -207,9 +208,9 @@ StatusOr<std::optional<std::string>> RecordReader::Value() {
   }
   if (given_.null.empty()) {
     return InvalidArgumentError(
-        "the field " + QuotedShort(layout_.value) +
-        (field == nullptr ? " is missing" : " is null") +
-        "; pass --null with empty, skip or text");
+        Format("the field {}{}; pass --null with empty, skip or text",
+               QuotedShort(layout_.value),
+               field == nullptr ? " is missing" : " is null"));
   }
   if (given_.null == "skip") {
     ++skipped_;
@@ -248,9 +249,9 @@ StatusOr<std::optional<PlainRecord>> RecordReader::Record() {
     if (const RowField* const unused =
             FindUnused({is_export ? "deadline" : "value"})) {
       return InvalidArgumentError(
-          "the field " + QuotedShort(unused->name) +
-          " would be lost; pass --whole to store all fields, or --value-field "
-          "value to store only that one");
+          Format("the field {} would be lost; pass --whole to store all "
+                 "fields, or --value-field value to store only that one",
+                 QuotedShort(unused->name)));
     }
   }
   if (!value) return std::optional<PlainRecord>();
@@ -260,8 +261,9 @@ StatusOr<std::optional<PlainRecord>> RecordReader::Record() {
     const std::optional<int64_t> nanos = ParseTimestamp(deadline->text);
     if (!nanos) {
       return InvalidArgumentError(
-          "the deadline " + QuotedShort(deadline->text) +
-          " is not a time with an offset, such as 2030-03-01T10:00:00Z");
+          Format("the deadline {} is not a time with an offset, such as "
+                 "2030-03-01T10:00:00Z",
+                 QuotedShort(deadline->text)));
     }
     record.deadline = engine::TimestampOf(*nanos);
   }
@@ -271,20 +273,22 @@ StatusOr<std::optional<PlainRecord>> RecordReader::Record() {
 std::string RecordReader::Warnings() const {
   std::string lines = keys_.Warning() + values_.Warning();
   if (quoted_tabs_line_ > 0 && given_.value_encoding != "text") {
-    lines += "Warning: the quotes in line " +
-             std::to_string(quoted_tabs_line_) +
-             " were read as in CSV; for a file of PostgreSQL or MySQL, pass "
-             "--value-encoding escaped\n";
+    lines += Format(
+        "Warning: the quotes in line {} were read as in CSV; for a file of "
+        "PostgreSQL or MySQL, pass --value-encoding escaped\n",
+        quoted_tabs_line_);
   }
   if (const std::string& fit = file_.fitting_separators(); fit.size() > 1) {
-    lines +=
-        "Warning: the columns were split at " + QuotedShort(fit.substr(0, 1)) +
-        ", but " + QuotedShort(fit.substr(1, 1)) +
-        " fits too; to choose, give the file a header instead of --columns\n";
+    lines += Format(
+        "Warning: the columns were split at {}, but {} fits too; to choose, "
+        "give the file a header instead of --columns\n",
+        QuotedShort(fit.substr(0, 1)), QuotedShort(fit.substr(1, 1)));
   }
   if (empty_key_line_ == 0 || given_.key_prefix.empty()) return lines;
-  return lines + "Warning: the key in line " + std::to_string(empty_key_line_) +
-         " is empty, so its record has the prefix itself as its key\n";
+  return Format(
+      "{}Warning: the key in line {} is empty, so its record has the prefix "
+      "itself as its key\n",
+      lines, empty_key_line_);
 }
 
 }  // namespace strata::utl

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace strata::utl {
@@ -28,8 +29,8 @@ size_t HashOf(const std::string& name) {
 }
 
 Status RevisionError(const HistoryLine& line, const std::string& problem) {
-  return InvalidArgumentError("the revision " + QuotedShort(line.revision) +
-                              " " + problem);
+  return InvalidArgumentError(
+      Format("the revision {} {}", QuotedShort(line.revision), problem));
 }
 
 Status ContinuesTooLate(const HistoryLine& line) {
@@ -100,16 +101,16 @@ auto RevisionJoiner::FindById(const HistoryLine& line)
     return RevisionError(line, "takes more than 1 GiB of memory");
   if (line.has_stamp() && group.author && line.author != *group.author) {
     return RevisionError(
-        line, "has two authors, " + QuotedShort(*group.author) + " and " +
-                  QuotedShort(line.author) +
-                  "; correct one of them, or check --revision-field");
+        line, Format("has two authors, {} and {}; correct one of them, or "
+                     "check --revision-field",
+                     QuotedShort(*group.author), QuotedShort(line.author)));
   }
   if (group.released_key) {
     return RevisionError(
-        line, "continues after another one has changed its key " +
-                  QuotedShort(*group.released_key) +
-                  ", so it is not one transaction; check --revision-field, "
-                  "and sort the rows by the audit table's ID");
+        line, Format("continues after another one has changed its key {}, so "
+                     "it is not one transaction; check --revision-field, and "
+                     "sort the rows by the audit table's ID",
+                     QuotedShort(*group.released_key)));
   }
   // If a transaction ID returns after such a long time, the database has more
   // likely reused the ID than continued the transaction.

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/cli/encoding.h"
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -134,8 +135,9 @@ Status ParseJsonRow(std::string_view line, DataRow* row) {
   if (parts.size() < 2) {
     if (!IsUtf8(line)) return NotUtf8Error();
     return InvalidArgumentError(
-        "not a JSON object with fields: " + QuotedShort(line) +
-        "; put one on each line, or all into one array");
+        Format("not a JSON object with fields: {}; put one on each line, or "
+               "all into one array",
+               QuotedShort(line)));
   }
   row->text = line;
   for (size_t at = 0; at + 1 < parts.size(); at += 2) {
@@ -231,9 +233,9 @@ StatusOr<const DataRow::Field*> DataRow::Require(std::string_view name,
   std::vector<std::string> names;
   names.reserve(fields.size());
   for (const Field& field : fields) names.push_back(field.name);
-  return InvalidArgumentError("there is no field " + QuotedShort(name) +
-                              "; set " + std::string(flag) + " to one of " +
-                              QuotedShort(Join(names, ", "), 500));
+  return InvalidArgumentError(
+      Format("there is no field {}; set {} to one of {}", QuotedShort(name),
+             flag, QuotedShort(Join(names, ", "), 500)));
 }
 
 StatusOr<std::string> DataRow::Scalar(std::string_view name,
@@ -243,10 +245,9 @@ StatusOr<std::string> DataRow::Scalar(std::string_view name,
                            field->kind == FieldKind::kNumber)) {
     return field->text;
   }
-  return InvalidArgumentError(
-      "the field " + QuotedShort(name) +
-      (field == nullptr ? " is missing" : " is not a string or a number") +
-      "; choose another with " + std::string(flag));
+  return InvalidArgumentError(Format(
+      "the field {}{}; choose another with {}", QuotedShort(name),
+      field == nullptr ? " is missing" : " is not a string or a number", flag));
 }
 
 Status RowReader::DetectFormat() {
@@ -315,8 +316,8 @@ StatusOr<bool> RowReader::NextInArray(DataRow* row) {
                                      : last_token_ == '}' ? ",]"
                                                           : "{]";
     if (allowed.find(rest_[0]) == std::string_view::npos)
-      return InvalidArgumentError("not an array of JSON objects: " +
-                                  QuotedShort(rest_));
+      return InvalidArgumentError(
+          Format("not an array of JSON objects: {}", QuotedShort(rest_)));
     if (rest_[0] == '{') break;
     last_token_ = rest_[0];
   }
@@ -359,9 +360,9 @@ StatusOr<std::vector<std::string>> RowReader::ReadCells(std::string_view line,
     const size_t end = line.find(separator_);
     const std::string_view plain = WithoutLineEnd(line.substr(0, end));
     if (quoted && options_.strict && !IsBlankCell(plain)) {
-      return InvalidArgumentError(
-          QuotedShort(plain) +
-          " follows a closing quote; write a quote inside a field as \"\"");
+      return InvalidArgumentError(Format(
+          "{} follows a closing quote; write a quote inside a field as \"\"",
+          QuotedShort(plain)));
     }
     cell.append(trims_ || quoted ? Unpadded(plain) : plain);
     more = end != std::string_view::npos;
@@ -400,8 +401,8 @@ Status RowReader::SetHeader(std::vector<std::string> cells) {
   for (const std::string& cell : cells) {
     const std::string_view name = Unpadded(cell);
     if (options_.strict && !seen.insert(name).second) {
-      return InvalidArgumentError("the header has the column " +
-                                  QuotedShort(name) + " twice; rename one");
+      return InvalidArgumentError(Format(
+          "the header has the column {} twice; rename one", QuotedShort(name)));
     }
     if (name != cell) trims_ = true;
     header_.emplace_back(name);
@@ -417,16 +418,15 @@ Status RowReader::NameCells(std::vector<std::string> cells,
   // If a title were taken for the header, the keys would be the wrong column.
   const bool is_long = cells.size() > header_.size();
   if (is_long || (options_.strict && cells.size() < header_.size())) {
-    return InvalidArgumentError(
-        (cells.size() == 1
-             ? "there is 1 field"
-             : "there are " + std::to_string(cells.size()) + " fields") +
-        ", but the header " + QuotedShort(header_text_) + " names " +
-        std::to_string(header_.size()) +
-        (is_long ? "; remove any title or comment from the top of the file, "
-                   "and quote "
-                   "fields that contain the separator"
-                 : "; complete or remove this row"));
+    return InvalidArgumentError(Format(
+        "{}, but the header {} names {}{}",
+        cells.size() == 1 ? "there is 1 field"
+                          : Format("there are {} fields", cells.size()),
+        QuotedShort(header_text_), header_.size(),
+        is_long ? "; remove any title or comment from the top of the file, "
+                  "and quote "
+                  "fields that contain the separator"
+                : "; complete or remove this row"));
   }
   if (options_.strict && cells == header_) {
     return InvalidArgumentError("this row repeats the header; remove it");

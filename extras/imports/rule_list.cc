@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/numbers.h"
 #include "base/text.h"
@@ -52,9 +53,9 @@ std::string RuleListJson(const std::vector<KeepRule>& rules) {
 StatusOr<std::vector<KeepRule>> ParseRuleList(const std::string& json) {
   const auto invalid = [&json] {
     return InvalidArgumentError(
-        "the rules " + QuotedShort(json) +
-        " are not a list of objects with the strings prefix, age_nanos and "
-        "max_bytes; correct them, or export again");
+        Format("the rules {} are not a list of objects with the strings "
+               "prefix, age_nanos and max_bytes; correct them, or export again",
+               QuotedShort(json)));
   };
   const auto list = JsonFromText(json);
   if (!list.is_array()) return invalid();

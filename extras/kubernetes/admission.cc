@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace strata::kubernetes {
@@ -159,7 +160,7 @@ Status Admission::AddPolicies(const std::string& root,
       if (TextOf(spec, "policyName") != TextOf(policy, "metadata", "name") ||
           !Has(MemberOf(spec, "validationActions"), "Deny"))
         continue;
-      checks->push_back({"the admission policy " + NameOf(policy),
+      checks->push_back({Format("the admission policy {}", NameOf(policy)),
                          {MemberOf(policy, "spec", "matchConstraints"),
                           MemberOf(spec, "matchResources")}});
     }
@@ -176,8 +177,9 @@ StatusOr<const std::vector<Admission::Check>*> Admission::ChecksOf(
                    facts_.List(root + "validatingwebhookconfigurations/"));
   for (const Tree& configuration : configurations) {
     for (const Tree& hook : MemberOf(configuration, "webhooks"))
-      checks.push_back({"the validating webhook " + NameOf(configuration),
-                        std::vector<Tree>(1, hook)});
+      checks.push_back(
+          {Format("the validating webhook {}", NameOf(configuration)),
+           std::vector<Tree>(1, hook)});
   }
   RETURN_IF_ERROR(AddPolicies(root, &checks));
   return &(checks_[root] = std::move(checks));
@@ -227,12 +229,12 @@ StatusOr<std::string> Admission::WhyChecked(const Object& now,
     return std::string(
         "you may not read the webhooks that may check its edits");
   RETURN_IF_ERROR(check.status());
-  return check->empty() ? "" : *check + " checks its edits";
+  return check->empty() ? "" : Format("{} checks its edits", *check);
 }
 
 StatusOr<std::string> Admission::WhyDeletionIsChecked(const Object& now) {
   ASSIGN_OR_RETURN(const std::string check, FindCheck("DELETE", now, now.tree));
-  return check.empty() ? check : check + " checks its deletion";
+  return check.empty() ? check : Format("{} checks its deletion", check);
 }
 
 // `service` is a webhook's reference to it.
@@ -288,8 +290,10 @@ StatusOr<std::string> Admission::WhyBlocksItself(const Object& object) {
     if (!blocks) continue;
     ASSIGN_OR_RETURN(const bool answers, CanAnswer(object.root, service));
     if (!answers)
-      return "this webhook would block the Pods of its own Service " +
-             QuotedShort(name, 256) + "; restore it once one of them is ready";
+      return Format(
+          "this webhook would block the Pods of its own Service {}; restore it "
+          "once one of them is ready",
+          QuotedShort(name, 256));
   }
   return std::string();
 }

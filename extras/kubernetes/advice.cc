@@ -1,6 +1,7 @@
 #include "extras/kubernetes/advice.h"
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "extras/readable/object_selector.h"
 
 namespace strata::kubernetes {
@@ -15,12 +16,14 @@ std::string UndoCommand(const Object& object, Revision past,
   const std::string_view space = object.place.space;
   const bool has_default_root =
       object.root == readable::RootOf(readable::kDefaultEtcdPrefix);
-  return "stratactl undo " +
-         (space.empty() ? "--kubernetes" : "--namespace " + ShellWord(space)) +
-         " " + ShellWord(readable::KubectlName(object.place)) + " --to " +
-         std::to_string(past.value()) +
-         (has_default_root ? "" : " --etcd-prefix " + ShellWord(object.root)) +
-         line.archive + line.connection;
+  return Format("stratactl undo {} {} --to {}{}{}{}",
+                space.empty() ? "--kubernetes"
+                              : Format("--namespace {}", ShellWord(space)),
+                ShellWord(readable::KubectlName(object.place)), past,
+                has_default_root
+                    ? ""
+                    : Format(" --etcd-prefix {}", ShellWord(object.root)),
+                line.archive, line.connection);
 }
 
 }  // namespace
@@ -34,10 +37,9 @@ std::string CommandFor(Verdict::Kind kind, const Object& object, Revision past,
     return UndoCommand(object, past, line) + kThroughKubectl;
   if (kind == kName) return UndoCommand(object, past, line);
   if (kind != kCreate) return "";
-  return "stratactl get " + ShellWord(object.key) + " --at " +
-         std::to_string(past.value()) + " --manifest" +
-         (line.archive.empty() ? line.connection : line.archive) +
-         " | kubectl create -f -";
+  return Format("stratactl get {} --at {} --manifest{} | kubectl create -f -",
+                ShellWord(object.key), past,
+                line.archive.empty() ? line.connection : line.archive);
 }
 
 }  // namespace strata::kubernetes

@@ -4,6 +4,7 @@
 #include <deque>
 #include <utility>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "extras/kubernetes/facts.h"
@@ -180,8 +181,8 @@ std::map<std::string, const Deletions::Candidate*> Deletions::Cascade() const {
 std::map<std::string, std::string> Deletions::Settle() {
   for (const auto& [name, each] : candidates_) {
     if (const auto opaque = opaque_.find(each.space); opaque != opaque_.end())
-      staying_[each.key] =
-          Quoted(opaque->second) + " cannot be read, and may refer to it";
+      staying_[each.key] = Format("{} cannot be read, and may refer to it",
+                                  Quoted(opaque->second));
   }
   // What stays may refer to further candidates.
   for (size_t before = SIZE_MAX;
@@ -189,12 +190,13 @@ std::map<std::string, std::string> Deletions::Settle() {
     const auto gone = Cascade();
     const auto spare = [&](const std::string& uid, const std::string& key) {
       if (const auto with = gone.find(uid); with != gone.end())
-        staying_.emplace(with->second->key, Quoted(key) + " would go with it");
+        staying_.emplace(with->second->key,
+                         Format("{} would go with it", Quoted(key)));
     };
     for (const Reference& reference : references_) {
       if (gone.contains(reference.uid)) continue;
       staying_.emplace(reference.to->key,
-                       Quoted(reference.key) + " refers to it");
+                       Format("{} refers to it", Quoted(reference.key)));
       spare(reference.to->uid, reference.to->key);
     }
     for (const auto& [uid, owned] : owned_) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/numbers.h"
 #include "base/text.h"
@@ -190,8 +191,10 @@ StatusOr<std::string> Facts::WhyUnreadable(const Object& past,
           : (readable::IsEncrypted(past.value) ? "has its encryption key "
                                                : "has its version ") +
                 QuotedShort(form, 256);
-  return "no current object of this kind " + what +
-         ", so the API server may no longer read it";
+  return Format(
+      "no current object of this kind {}, so the API server may no longer read "
+      "it",
+      what);
 }
 
 StatusOr<std::string> Facts::WhyUndefined(const Object& custom) {
@@ -207,7 +210,8 @@ StatusOr<std::string> Facts::WhyUndefined(const Object& custom) {
   version.erase(0, version.find('/') + 1);
   if (DefinesVersion(tree, version) && StoresVersion(tree, version))
     return std::string();
-  return "its definition no longer stores the version " + QuotedShort(version);
+  return Format("its definition no longer stores the version {}",
+                QuotedShort(version));
 }
 
 StatusOr<std::string> Facts::WhyTaken(const Object& gone) {
@@ -227,8 +231,8 @@ StatusOr<std::string> Facts::WhyTaken(const Object& gone) {
     const std::string& holder =
         addresses_[kind].emplace(address, gone.key).first->second;
     if (holder != gone.key)
-      return Quoted(holder) + " has its address or port " +
-             QuotedShort(address) + " now";
+      return Format("{} has its address or port {} now", Quoted(holder),
+                    QuotedShort(address));
   }
   return std::string();
 }

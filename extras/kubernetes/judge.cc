@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "extras/readable/intent.h"
 
@@ -22,7 +23,7 @@ constexpr char kCreatedAgain[] = "it has been deleted and created again";
 std::string ControllerText(const Tree& object) {
   const Tree& owner = readable::ControllerOf(object);
   return owner.is_null() ? "Kubernetes maintains it"
-                         : OwnerText(owner) + " controls it";
+                         : Format("{} controls it", OwnerText(owner));
 }
 
 bool DeletesClaims(const Tree& set, const char* when) {
@@ -109,7 +110,8 @@ StatusOr<Verdict> JudgeOpaque(const Object& past, const Object& now,
   if (again) return Verdict{kReplace, kCreatedAgain};
   ASSIGN_OR_RETURN(why, around.admission->WhyChecked(now, past.tree));
   if (why.empty()) return Verdict();
-  return Verdict{kUnknown, why + ", but an encrypted object has no manifest"};
+  return Verdict{kUnknown,
+                 Format("{}, but an encrypted object has no manifest", why)};
 }
 
 // Returns a verdict if a controller may have made the difference, and nullopt
@@ -133,9 +135,9 @@ std::optional<Verdict> JudgeControllersEdit(const Object& past,
   if (editor == Editor::kOther) return std::nullopt;
   if (editor == Editor::kOwner && readable::FollowsOwner(now.tree))
     return Verdict{kControlled, ControllerText(now.tree)};
-  return Verdict{kRisky, ControllerText(now.tree) +
-                             ", and its operator may have changed it on "
-                             "purpose, as when it renews a key"};
+  return Verdict{kRisky, Format("{}, and its operator may have changed it on "
+                                "purpose, as when it renews a key",
+                                ControllerText(now.tree))};
 }
 
 // Judges an object that has its old intent. If kubectl has restored that, its
@@ -158,16 +160,15 @@ Verdict JudgeCreatedAgain(const Object& past, const Object& now,
     return MemberOf(past.tree, path...) != MemberOf(now.tree, path...);
   };
   if (IsTerminating(now.tree))
-    return {kLeave, std::string(kCreatedAgain) +
-                        ", and the new one is being deleted; repeat the undo "
-                        "once that is gone"};
+    return {kLeave, Format("{}, and the new one is being deleted; repeat the "
+                           "undo once that is gone",
+                           kCreatedAgain)};
   if (now.place.Is("persistentvolumeclaims") && differs("spec", "volumeName"))
-    return {kReplace,
-            std::string(kCreatedAgain) +
-                " on another volume, which may have new data; stop its Pods "
-                "first"};
+    return {kReplace, Format("{} on another volume, which may have new data; "
+                             "stop its Pods first",
+                             kCreatedAgain)};
   if (readable::IsControlled(past.tree) && !readable::IsControlled(now.tree))
-    return {kReplace, std::string(kCreatedAgain) + ", without its owner"};
+    return {kReplace, Format("{}, without its owner", kCreatedAgain)};
   if (readable::HasSameIntent(past.tree, now.tree))
     return JudgeSame(past, now, wanted);
   if (!now.is_custom() &&
@@ -177,9 +178,9 @@ Verdict JudgeCreatedAgain(const Object& past, const Object& now,
     return {kReplace, kCreatedAgain};
   Verdict edit = JudgeBuiltInEdit(now, wanted);
   if (edit.kind != kWrite) return edit;
-  return {kUpdate, std::string(kCreatedAgain) +
-                       "; if the API server refuses the update, delete it and "
-                       "repeat the undo"};
+  return {kUpdate, Format("{}; if the API server refuses the update, delete it "
+                          "and repeat the undo",
+                          kCreatedAgain)};
 }
 
 // Judges an object that still has its UID, but not its old intent.
@@ -246,7 +247,7 @@ Verdict JudgeNew(const Object& now) {
     return {kControlled, "it is already being deleted"};
   if (now.holds_data()) return {kDelete, "it is new, but may hold data"};
   if (readable::IsControlled(now.tree))
-    return {kDelete, "it is new, but " + ControllerText(now.tree)};
+    return {kDelete, Format("it is new, but {}", ControllerText(now.tree))};
   if (now.place.Is("pods", "minions"))
     return {kDelete, "it is new, but may be running"};
   if (now.place.Is("horizontalpodautoscalers") &&
@@ -299,17 +300,18 @@ Status CheckVolume(const Object& claim, Facts* facts, Verdict* verdict) {
     *verdict = {kUnknown, "its volume cannot be read"};
   } else if (is_for_another("uid") || is_for_another("name") ||
              is_for_another("namespace")) {
-    *verdict = {kLeave,
-                "its volume " + Quoted(name) + " belongs to another claim now"};
+    *verdict = {kLeave, Format("its volume {} belongs to another claim now",
+                               Quoted(name))};
   } else if (const std::string phase = TextOf(volume->tree, "status", "phase");
              (phase == "Released" || phase == "Failed") &&
              TextOf(volume->tree, "spec", "persistentVolumeReclaimPolicy") !=
                  "Retain") {
     *verdict = {
         kLeave,
-        "its volume " + Quoted(name) +
-            " is released, and its policy deletes it; if its data is still "
-            "there, set the policy to Retain and repeat the undo"};
+        Format(
+            "its volume {} is released, and its policy deletes it; if its data "
+            "is still there, set the policy to Retain and repeat the undo",
+            Quoted(name))};
   }
   return Status::Ok();
 }
@@ -351,10 +353,11 @@ StatusOr<Verdict> JudgeGone(const Object& past, Facts* facts) {
     ASSIGN_OR_RETURN(const std::string taken, facts->WhyTaken(past));
     return taken.empty()
                ? verdict
-               : Verdict{kCreate,
-                         taken +
-                             "; free that and repeat the undo, or create it "
-                             "again, with another node port if it has one"};
+               : Verdict{
+                     kCreate,
+                     Format("{}; free that and repeat the undo, or create it "
+                            "again, with another node port if it has one",
+                            taken)};
   }
   ASSIGN_OR_RETURN(const std::string value, WithLastStatus(past, facts));
   verdict.value = value;
@@ -458,8 +461,9 @@ bool DropsClaims(const Tree& past, const Tree& now) {
 }
 
 std::string OwnerText(const Tree& reference) {
-  return Printable(TextOf(reference, "kind") + " " + TextOf(reference, "name"),
-                   512);
+  return Printable(
+      Format("{} {}", TextOf(reference, "kind"), TextOf(reference, "name")),
+      512);
 }
 
 StatusOr<Verdict> Judge(const Object* past, const Object* now,
@@ -478,7 +482,8 @@ StatusOr<Verdict> Judge(const Object* past, const Object* now,
     if (Verdict verdict = JudgeNew(*now); verdict.kind != kWrite)
       return verdict;
     ASSIGN_OR_RETURN(why, around.admission->WhyDeletionIsChecked(*now));
-    return why.empty() ? Verdict() : Verdict{kDelete, "it is new, but " + why};
+    return why.empty() ? Verdict()
+                       : Verdict{kDelete, Format("it is new, but {}", why)};
   }
   if (now == nullptr && any.place.Is("minions") && !around.insists)
     return Verdict{kName,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "library/db/gaps.h"
 #include "library/db/key_intervals.h"
@@ -116,9 +117,9 @@ StatusOr<std::string> FindKey(Db* db, const ObjectSelector& object,
   if (object.is_one_key()) return object.prefix();
   if (!object.has_name())
     return InvalidArgumentError(
-        QuotedShort(typed) +
-        " is not one object; write KIND NAME or KIND/NAME, such as "
-        "deployment/web");
+        Format("{} is not one object; write KIND NAME or KIND/NAME, such as "
+               "deployment/web",
+               QuotedShort(typed)));
   std::set<std::string> keys;
   ChangeIterator changes =
       db->Changes({.prefix = object.root(),
@@ -140,12 +141,13 @@ StatusOr<std::string> FindKey(Db* db, const ObjectSelector& object,
   if (keys.size() == 1) return *keys.begin();
   if (keys.empty()) {
     return NotFoundError(
-        "there is no " + QuotedShort(typed) +
-        ", now or in the history; check the kind, the name and --namespace");
+        Format("there is no {}, now or in the history; check the kind, the "
+               "name and --namespace",
+               QuotedShort(typed)));
   }
-  return InvalidArgumentError(
-      QuotedShort(typed) + " fits " + Quoted(*keys.begin()) + " and " +
-      Quoted(*keys.rbegin()) + "; write KIND.GROUP/NAME");
+  return InvalidArgumentError(Format("{} fits {} and {}; write KIND.GROUP/NAME",
+                                     QuotedShort(typed), Quoted(*keys.begin()),
+                                     Quoted(*keys.rbegin())));
 }
 
 }  // namespace strata::kubernetes

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "extras/kubernetes/object.h"
 #include "extras/readable/manifest.h"
@@ -27,8 +28,8 @@ void ManifestPrinter::AddEdit(const undo::Change& change) {
   if (!update.ok() || !update->omitted.empty()) {
     ++others_;
     err_ << "There is no manifest for " << Quoted(change.key) << ", because "
-         << (update.ok() ? "its field " + update->omitted.front() +
-                               " is newer than this build"
+         << (update.ok() ? Format("its field {} is newer than this build",
+                                  update->omitted.front())
                          : update.status().message())
          << ".\n";
     return;

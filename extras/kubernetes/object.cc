@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "extras/readable/intent.h"
 #include "extras/readable/object_selector.h"
@@ -80,8 +81,8 @@ bool MayBeOwner(const ObjectKey& place, std::string_view kind,
 }
 
 std::string DeleteCommand(const ObjectKey& place) {
-  std::string command =
-      "kubectl delete " + text::ShellWord(readable::KubectlName(place));
+  std::string command = Format("kubectl delete {}",
+                               text::ShellWord(readable::KubectlName(place)));
   if (!place.space.empty()) command += " -n " + text::ShellWord(place.space);
   return command;
 }

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/text.h"
 #include "extras/kubernetes/rebase.h"
@@ -194,8 +195,8 @@ bool ObjectPlanner::Overrides(const std::string& key, const Verdict& verdict) {
   if (verdict.kind != Verdict::Kind::kRisky || !options_.for_kubectl ||
       !options_.line.revert.empty() || !options_.insists(key))
     return false;
-  warnings_.push_back("the manifest of " + Quoted(key) +
-                      " may do harm: " + verdict.reason);
+  warnings_.push_back(Format("the manifest of {} may do harm: {}", Quoted(key),
+                             verdict.reason));
   return true;
 }
 
@@ -290,7 +291,8 @@ void ObjectPlanner::SettleRisks() {
   for (const auto& [uid, key] : endangered_) {
     if (const auto owner = operated_.find(uid); owner != operated_.end())
       overrule(owner->second,
-               {kRisky, "its operator may then delete data of " + Quoted(key)});
+               {kRisky, Format("its operator may then delete data of {}",
+                               Quoted(key))});
   }
   for (const auto& [key, command] : delete_commands_) {
     if (stuck_releases_.contains(key.substr(0, key.rfind('v'))))
@@ -301,10 +303,10 @@ void ObjectPlanner::SettleRisks() {
     const auto owner = replaced_.find(space);
     if (space.empty() || owner == replaced_.end()) continue;
     overrule(key, {kName,
-                   "it is encrypted, and may have belonged to " +
-                       Quoted(owner->second) +
-                       ", which has been created again; if so, delete that and "
-                       "repeat the undo, and otherwise name this object"});
+                   Format("it is encrypted, and may have belonged to {}, which "
+                          "has been created again; if so, delete that and "
+                          "repeat the undo, and otherwise name this object",
+                          Quoted(owner->second))});
   }
   if (!lacks_secrets_) return;
   for (const auto& [key, is_deleted] : trusting_)
@@ -332,7 +334,8 @@ Status ObjectPlanner::Settle(
   }
   RETURN_IF_ERROR(read);
   for (const auto& [key, why] : deletions_.Settle())
-    overruled_[key] = {Verdict::Kind::kDelete, "it is new, but " + why};
+    overruled_[key] = {Verdict::Kind::kDelete,
+                       Format("it is new, but {}", why)};
   return Status::Ok();
 }
 
@@ -361,9 +364,9 @@ void ObjectPlanner::Leave(const Verdict& verdict, Change* change) const {
   if (verdict.kind == kUnknown || (verdict.kind == kControlled && !expected))
     reason += "; --raw writes it unchecked";
   if (verdict.kind == kReplace)
-    reason += "; once it is deleted, an undo to revision " +
-              std::to_string(options_.past.revision.value()) +
-              " brings back the old one";
+    reason += Format(
+        "; once it is deleted, an undo to revision {} brings back the old one",
+        options_.past.revision);
   std::string command = CommandFor(
       verdict.kind, Object::Of(options_.root, change->key, change->value),
       options_.past.revision, options_.line);

@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "extras/kubernetes/facts.h"
 #include "extras/readable/intent.h"
@@ -256,10 +257,11 @@ Status Related::AddReleases(std::span<const std::string> spaces) {
   RETURN_IF_ERROR(ForEachDifference(QuietRanges(root_), visit));
   RETURN_IF_ERROR(ForEachDifference(BusyRanges(root_, keys), visit));
   if (has_records && !encrypted.empty())
-    warning_ = "encrypted objects elsewhere have changed too, such as " +
-               Quoted(encrypted) +
-               "; they do not show their Helm release, so if a chart has one "
-               "outside its namespace, undo that by its name";
+    warning_ = Format(
+        "encrypted objects elsewhere have changed too, such as {}; they do not "
+        "show their Helm release, so if a chart has one outside its namespace, "
+        "undo that by its name",
+        Quoted(encrypted));
   for (const std::string& key : keys) {
     released_.insert(key);
     ranges_.Add(KeyBounds::OfKey(key));
@@ -388,10 +390,10 @@ StatusOr<Uninstall> FindUninstall(const std::string& root,
   if (deletions.empty() || deletions.back().revision > found.before)
     return found;
   const Revision began = FindBeginning(root, deletions.back(), last);
-  found.warning = "objects such as " + Quoted(deletions.back().key) +
-                  " were deleted just before the namespace; to bring them back "
-                  "too, pass --to " +
-                  std::to_string(began.value() - 1);
+  found.warning = Format(
+      "objects such as {} were deleted just before the namespace; to bring "
+      "them back too, pass --to {}",
+      Quoted(deletions.back().key), began.value() - 1);
   return found;
 }
 

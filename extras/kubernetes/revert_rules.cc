@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "extras/kubernetes/object_planner.h"
 #include "extras/kubernetes/write_order.h"
 #include "extras/readable/intent.h"
@@ -25,12 +26,13 @@ void LeaveIfMarked(const std::string& root, const std::string& flags,
   const std::string_view space = gone.place.space;
   change->action = undo::Action::kLeave;
   change->alone = change->revives = false;
-  change->value = "its deletion began earlier\nstratactl undo " +
-                  (space.empty() ? "--kubernetes"
-                                 : "--namespace " + text::ShellWord(space)) +
-                  " " + text::ShellWord(readable::KubectlName(gone.place)) +
-                  " --before-deletion --etcd-prefix " +
-                  text::ShellWord(gone.root) + flags;
+  change->value = Format(
+      "its deletion began earlier\n"
+      "stratactl undo {} {} --before-deletion --etcd-prefix {}{}",
+      space.empty() ? "--kubernetes"
+                    : Format("--namespace {}", text::ShellWord(space)),
+      text::ShellWord(readable::KubectlName(gone.place)),
+      text::ShellWord(gone.root), flags);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "extras/readable/intent.h"
 
@@ -66,8 +67,8 @@ StatusOr<Verdict> Revivals::JudgeOwners(const std::string& key,
     return Verdict();
   }
   return Verdict{revival.is_living ? kLeave : kCreate,
-                 "its owner " + OwnerText(*owners.begin()) +
-                     " is gone, and does not come back with it"};
+                 Format("its owner {} is gone, and does not come back with it",
+                        OwnerText(*owners.begin()))};
 }
 
 // Each round drops the objects that depend on those of the round before.
@@ -81,9 +82,10 @@ Status Revivals::Settle(std::map<std::string, Verdict>* overruled) {
       ASSIGN_OR_RETURN(Verdict verdict, JudgeOwners(key, revival));
       for (const std::string& needed : revival.needs) {
         if (!revivals_.contains(needed) && verdict.kind != kControlled)
-          verdict = {kLeave, "it needs " + Quoted(needed) +
-                                 ", which is gone, terminating or replaced, "
-                                 "and does not come back with it"};
+          verdict = {kLeave,
+                     Format("it needs {}, which is gone, terminating or "
+                            "replaced, and does not come back with it",
+                            Quoted(needed))};
       }
       if (verdict.kind != kWrite) overruled->emplace(key, std::move(verdict));
     }

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "extras/proxy/cluster/call_settings.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/api/method_table.h"
@@ -16,9 +17,9 @@ namespace {
 
 Status Outside(const std::string& what) {
   return {Code::kPermissionDenied,
-          what +
-              " reaches outside of this proxy's --namespace; connect to a "
-              "member instead"};
+          Format("{} reaches outside of this proxy's --namespace; connect to a "
+                 "member instead",
+                 what)};
 }
 
 // A call of a client, and what a check needs to judge it.

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/format.h"
 #include "rpc/net/address.h"
 #include "rpc/net/dialer.h"
 #include "rpc/net/endpoint.h"
@@ -60,8 +61,8 @@ StatusOr<std::vector<FoundEndpoint>> FindClientEndpoints(
   const Status secure = Add(dns, "https", "_etcd-client-ssl" + end, &found);
   const Status plain = Add(dns, "http", "_etcd-client" + end, &found);
   if (!secure.ok() && !plain.ok()) {
-    return NotFoundError("dns lookup errors: " + secure.message() + " and " +
-                         plain.message());
+    return NotFoundError(Format("dns lookup errors: {} and {}",
+                                secure.message(), plain.message()));
   }
   return found;
 }

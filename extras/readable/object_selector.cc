@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "extras/readable/object_key.h"
@@ -83,15 +84,15 @@ StatusOr<ObjectSelector> ObjectSelector::Parse(
     std::string_view object) {
   constexpr size_t kNone = std::string_view::npos;
   if (space && (space->empty() || space->find('/') != kNone))
-    return InvalidArgumentError(Quoted(*space) +
-                                " is not a valid namespace name");
+    return InvalidArgumentError(
+        Format("{} is not a valid namespace name", Quoted(*space)));
   const size_t slash = object.find('/');
   if (object.find_first_of("/.") == 0 || object.ends_with('/') ||
       slash != object.rfind('/')) {
-    return InvalidArgumentError(Quoted(object) +
-                                " does not name objects; write "
-                                "KIND, KIND NAME or KIND/NAME, such as "
-                                "deployment/web");
+    return InvalidArgumentError(
+        Format("{} does not name objects; write KIND, KIND NAME or KIND/NAME, "
+               "such as deployment/web",
+               Quoted(object)));
   }
   ObjectSelector selector;
   selector.prefix_ = selector.root_ = RootOf(etcd_prefix);
@@ -114,8 +115,8 @@ StatusOr<ObjectSelector> ObjectSelector::Parse(
     if (!common.cluster_scoped && space) {
       selector.prefix_.append(*space).append("/");
     } else if (!common.cluster_scoped && slash != kNone) {
-      return InvalidArgumentError(Quoted(object) +
-                                  " is in a namespace; pass --namespace");
+      return InvalidArgumentError(
+          Format("{} is in a namespace; pass --namespace", Quoted(object)));
     }
     selector.prefix_ += selector.name_;
     selector.is_one_key_ = slash != kNone;

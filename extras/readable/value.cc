@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -77,7 +78,7 @@ Rendered Render(std::string_view value, Reveal reveal,
   if (value.contains('\0') || !IsUtf8(value))
     return {Form::kBinary, OpaqueText(Form::kBinary, {}, value)};
   if (!reveal.secrets && ResemblesSecret(value)) {
-    std::string text = SizeText(value) + " that may be a Secret: ";
+    std::string text = Format("{} that may be a Secret: ", SizeText(value));
     text += previous.empty() || previous == value ? "(hidden)\n"
                                                   : "(hidden, changed)\n";
     return {Form::kObject, std::move(text)};

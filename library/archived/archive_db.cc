@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "library/archived/lineage.h"
 #include "library/archived/past_store.h"
 #include "library/db/changes.h"
@@ -17,7 +18,7 @@ namespace {
 constexpr size_t kCachedStores = 3;
 
 std::string RevisionWord(Revision revision) {
-  return "revision " + std::to_string(revision.value());
+  return Format("revision {}", revision);
 }
 
 // Finds the scratch store for a revision or a time.
@@ -81,9 +82,9 @@ StatusOr<StretchCache::Store> StretchCache::Having(Revision revision) {
   ASSIGN_OR_RETURN(Store store, At(revision));
   const Stretch* const before = Before(StretchOf(revision));
   if (before == nullptr || revision >= store->floor()) return store;
-  return OutOfRangeError("the archive has nothing between " +
-                         archive::PositionText(before->last) + " and " +
-                         RevisionWord(store->floor()));
+  return OutOfRangeError(Format("the archive has nothing between {} and {}",
+                                archive::PositionText(before->last),
+                                RevisionWord(store->floor())));
 }
 
 StatusOr<Revision> StretchCache::RevisionAt(Timestamp time) {
@@ -114,9 +115,9 @@ StatusOr<Revision> StretchCache::RevisionAt(Timestamp time) {
   };
   if (std::ranges::any_of(stretches_, has_it)) return revision;
   return OutOfRangeError(
-      "a restore has discarded the state at that time; to read it, pass "
-      "--timeline " +
-      timeline);
+      Format("a restore has discarded the state at that time; to read it, pass "
+             "--timeline {}",
+             timeline));
 }
 
 // Reads the changes of one stretch after another.
@@ -156,10 +157,10 @@ class LineageChanges final : public ChangeSource {
     const Stretch* const before = cache_.Before(stretch);
     if (before != nullptr && rest_.after < origin.new_revision) {
       if (origin.position.revision < before->last.revision) {
-        cache_.replays().Warn(RevisionWord(origin.new_revision) +
-                              " is a restore of " +
-                              RevisionWord(origin.position.revision) +
-                              ", which has discarded the changes in between");
+        cache_.replays().Warn(Format(
+            "{} is a restore of {}, which has discarded the changes in between",
+            RevisionWord(origin.new_revision),
+            RevisionWord(origin.position.revision)));
       }
       rest_.after = origin.new_revision;
       return Status::Ok();
@@ -168,9 +169,9 @@ class LineageChanges final : public ChangeSource {
     auto changes = store->Changes(options);
     if (changes.status().reason() == Reason::kCompacted && before != nullptr &&
         rest_.after < store->floor()) {
-      cache_.replays().Warn("the archive lacks the changes after " +
-                            archive::PositionText(before->last) + " up to " +
-                            RevisionWord(store->floor()));
+      cache_.replays().Warn(Format(
+          "the archive lacks the changes after {} up to {}",
+          archive::PositionText(before->last), RevisionWord(store->floor())));
       rest_.after = store->floor();
       return Status::Ok();
     }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "extras/archive/format/survey.h"
 
 namespace strata::archived {
@@ -69,9 +70,10 @@ StatusOr<std::vector<Stretch>> ListStretches(Replays* replays,
     RETURN_IF_ERROR(AddStretches(replays, *each, &stretches));
   }
   if (stretches.empty() || stretches.back().timeline != newest) {
-    return NotFoundError("timeline " + archive::TimelineText(newest->id()) +
-                         " has no usable base; `stratautl archive list` shows "
-                         "what --timeline can choose");
+    return NotFoundError(
+        Format("timeline {} has no usable base; `stratautl archive list` shows "
+               "what --timeline can choose",
+               archive::TimelineText(newest->id())));
   }
   if (const Status end = newest->CheckEnd(replays->archive()); !end.ok())
     replays->Warn(end.message());

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "engine/stamp.h"
 #include "library/archived/archive_db.h"
 #include "library/archived/replays.h"
@@ -25,9 +26,10 @@ class PointFinder {
     RETURN_IF_ERROR(plan.status());
     if (cluster_.id != 0 && !LeadsToCluster(plan->timeline)) {
       return FailedPreconditionError(
-                 "timeline " + archive::TimelineText(plan->timeline) + " of " +
-                 url + " belongs to cluster " + HexId(plan->cluster.value()) +
-                 ", but this is cluster " + HexId(cluster_.id))
+                 Format("timeline {} of {} belongs to cluster {}, but this is "
+                        "cluster {}",
+                        archive::TimelineText(plan->timeline), url,
+                        HexId(plan->cluster.value()), HexId(cluster_.id)))
           .WithReason(Reason::kForeignHistory);
     }
     RETURN_IF_ERROR(CheckReachesTime(*plan));
@@ -64,11 +66,10 @@ class PointFinder {
       return Status::Ok();
     }
     return FailedPreconditionError(
-        "the state at that time is unknown, because the archive ends before "
-        "it. It is between " +
-        archive::PositionText(plan.end) + " and the cluster's revision " +
-        std::to_string(live.value()) +
-        "; wait until that is archived, or choose a revision with --to");
+        Format("the state at that time is unknown, because the archive ends "
+               "before it. It is between {} and the cluster's revision {}; "
+               "wait until that is archived, or choose a revision with --to",
+               archive::PositionText(plan.end), live));
   }
 
   const archive::TimelineInfo* FirstTimeline() const {

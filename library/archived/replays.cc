@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "base/random.h"
 
 namespace strata::archived {
@@ -15,8 +16,7 @@ Replays::Replays(Options options)
       [this, text = std::string()](const archive::Progress& now) mutable {
         if (!now.phase.empty()) {
           const uint64_t total = std::max({now.total, now.done, uint64_t{1}});
-          text = std::string(now.phase) + ", " +
-                 std::to_string(100 * now.done / total) + "%";
+          text = Format("{}, {}%", now.phase, 100 * now.done / total);
         }
         return options_.progress(text);
       };

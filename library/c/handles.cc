@@ -10,6 +10,7 @@
 #include <unordered_map>
 
 #include "base/etcd_errors.h"
+#include "base/format.h"
 #include "base/host/interrupt.h"
 #include "base/mutex.h"
 #include "base/shortage.h"
@@ -220,15 +221,15 @@ std::shared_ptr<Object> Lookup(const void* handle) {
 }
 
 Status BadHandle(const void* handle, std::string_view type) {
-  const std::string what = "the " + std::string(type) + " handle ";
-  if (handle == nullptr) return InvalidArgumentError(what + "is NULL");
+  const std::string what = Format("the {} handle ", type);
+  if (handle == nullptr) return InvalidArgumentError(Format("{}is NULL", what));
   if (Registry::Get()->IsInherited(KeyOf(handle))) {
     return Status(Code{STRATA_FORKED},
-                  what +
-                      "was inherited through fork() and works only in the "
-                      "parent; open or connect again in this process");
+                  Format("{}was inherited through fork() and works only in the "
+                         "parent; open or connect again in this process",
+                         what));
   }
-  return InvalidArgumentError(what + "was freed, or has another type");
+  return InvalidArgumentError(Format("{}was freed, or has another type", what));
 }
 
 const strata_error* ToError(const Status& status) noexcept {
@@ -241,8 +242,9 @@ const strata_error* ToError(const Status& status) noexcept {
         status.hint().empty() || IsEtcdReason(status.reason());
     return NewError(
         compacted ? STRATA_COMPACTED : static_cast<int>(status.code()),
-        WithOptionNames(is_plain ? status.message()
-                                 : status.message() + ": " + status.hint()),
+        WithOptionNames(
+            is_plain ? status.message()
+                     : Format("{}: {}", status.message(), status.hint())),
         WithOptionNames(TextOf(status)), status.reason());
   } catch (const std::bad_alloc&) {
     return &kOutOfMemory;

@@ -7,6 +7,7 @@
 #include <typeinfo>
 #include <utility>
 
+#include "base/format.h"
 #include "base/status.h"
 #include "strata/c.h"
 
@@ -79,7 +80,7 @@ const strata_error* Guard(const Body& body) {
 }
 
 inline Status NullError(std::string_view argument) {
-  return InvalidArgumentError(std::string(argument) + " is NULL");
+  return InvalidArgumentError(Format("{} is NULL", argument));
 }
 
 // Runs an exported function that creates a handle from no other handle.

@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "base/shortage.h"
 #include "library/c/keep.h"
@@ -127,8 +128,8 @@ Status SuggestSkipGaps(const Status& error, bool skips_gaps) {
   if (skips_gaps || error.reason() != Reason::kCompacted ||
       error.hint().empty())
     return error;
-  return error.WithHint(error.hint() +
-                        "; to read the part that is known, set skip_gaps");
+  return error.WithHint(Format(
+      "{}; to read the part that is known, set skip_gaps", error.hint()));
 }
 
 // An error that follows some records is left for the next page.

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "base/byte_size.h"
+#include "base/format.h"
 #include "base/host/threads.h"
 #include "base/status.h"
 #include "base/strings.h"
@@ -36,9 +37,9 @@ bool IsPostgresUrl(std::string_view text) {
 
 Status MisplacedUrlError(const std::string& name) {
   return InvalidArgumentError(
-      name +
-      " cannot be a PostgreSQL URL; open a directory for the local copy, and "
-      "give the URL as the option replication");
+      Format("{} cannot be a PostgreSQL URL; open a directory for the local "
+             "copy, and give the URL as the option replication",
+             name));
 }
 
 // Each Parse returns InvalidArgument with what the value must be.
@@ -201,8 +202,9 @@ Status Parse(std::string_view text,
   constexpr double kYear2255 = 9e9;  // nanoseconds overflow soon after
   double seconds = 0;
   if (!ParseNumber(text, &seconds) || !(seconds > 0 && seconds < kYear2255)) {
-    return InvalidArgumentError("a time in seconds since 1970, or as text (" +
-                                time.status().message() + ")");
+    return InvalidArgumentError(
+        Format("a time in seconds since 1970, or as text ({})",
+               time.status().message()));
   }
   field->emplace(std::chrono::round<std::chrono::microseconds>(
       std::chrono::duration<double>(seconds)));
@@ -258,7 +260,7 @@ struct Setter {
 using Setters = std::map<std::string_view, Setter>;
 
 Status UnknownOption(const std::string& name, const Setters& setters) {
-  std::string message = "unknown option \"" + name + "\"; the options are:";
+  std::string message = Format("unknown option \"{}\"; the options are:", name);
   for (const auto& setter : setters) message.append(" ").append(setter.first);
   return InvalidArgumentError(message);
 }
@@ -269,17 +271,18 @@ Status Apply(const char* const* settings, const Setters& setters) {
     const size_t equals = setting.find('=');
     if (equals == std::string_view::npos || setting.find(':') < equals) {
       // Not quoted: it could be a password, or a URL with one.
-      return InvalidArgumentError("options[" + std::to_string(i) +
-                                  "] must have the form name=value");
+      return InvalidArgumentError(
+          Format("options[{}] must have the form name=value", i));
     }
     const std::string name(setting.substr(0, equals));
     const std::string value(setting.substr(equals + 1));
     const auto setter = setters.find(name);
     if (setter == setters.end()) return UnknownOption(name, setters);
     if (const Status set = setter->second.set(value); !set.ok()) {
-      if (IsPostgresUrl(value)) return MisplacedUrlError("option " + name);
-      return InvalidArgumentError("option " + name + " must be " +
-                                  set.message() + ", not \"" + value + "\"");
+      if (IsPostgresUrl(value))
+        return MisplacedUrlError(Format("option {}", name));
+      return InvalidArgumentError(Format("option {} must be {}, not \"{}\"",
+                                         name, set.message(), value));
     }
   }
   return Status::Ok();
@@ -378,9 +381,8 @@ const strata_error* ParseArgument(const char* name, const char* text,
     Status parsed = Parse(text, field);
     if (parsed.ok()) return parsed;
     *output = 0;
-    return InvalidArgumentError(std::string(name) + " must be " +
-                                parsed.message() + ", not " +
-                                QuotedShort(text));
+    return InvalidArgumentError(Format("{} must be {}, not {}", name,
+                                       parsed.message(), QuotedShort(text)));
   });
 }
 

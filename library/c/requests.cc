@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "library/c/handles.h"
 #include "library/c/times.h"
@@ -37,7 +38,7 @@ template <typename Enum, size_t kSize>
 StatusOr<Enum> ToEnum(const Enum (&values)[kSize], int64_t index,
                       std::string_view name) {
   if (index >= 0 && index < std::ssize(values)) return values[index];
-  return InvalidArgumentError(std::string(name) + " has an invalid value");
+  return InvalidArgumentError(Format("{} has an invalid value", name));
 }
 
 StatusOr<Op> ToPut(const strata_op& op) {
@@ -64,7 +65,7 @@ StatusOr<std::string_view> ToView(strata_bytes bytes, std::string_view name) {
   if (bytes.size == 0) return std::string_view();
   if (bytes.data == nullptr) return NullError(std::string(name) + ".data");
   if (bytes.size > kBytesMax) {
-    return InvalidArgumentError(std::string(name) + ".size is 2 GiB or more");
+    return InvalidArgumentError(Format("{}.size is 2 GiB or more", name));
   }
   return std::string_view(bytes.data, bytes.size);
 }
@@ -88,8 +89,8 @@ Duration ToTimeout(int64_t milliseconds) {
 
 Status CheckFlags(unsigned flags, unsigned allowed) {
   if ((flags & ~allowed) == 0) return Status::Ok();
-  return InvalidArgumentError("the flags " + std::to_string(flags & ~allowed) +
-                              " do not apply to this call");
+  return InvalidArgumentError(
+      Format("the flags {} do not apply to this call", flags & ~allowed));
 }
 
 Status CheckReserved(std::span<const int64_t> reserved) {
@@ -235,9 +236,9 @@ Status RequestBuilder::CountElements(const void* array, size_t count) {
     return NullError("an array of the transaction");
   }
   if (count > kTxnElementsMax - elements_) {
-    return InvalidArgumentError("the transaction has more than " +
-                                std::to_string(kTxnElementsMax) +
-                                " operations and compares");
+    return InvalidArgumentError(
+        Format("the transaction has more than {} operations and compares",
+               kTxnElementsMax));
   }
   elements_ += count;
   return Status::Ok();

@@ -1,6 +1,7 @@
 // The exported functions that open, close and maintain a store.
 #include "library/c/store.h"
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "library/c/options.h"
 #include "library/c/requests.h"
@@ -68,9 +69,8 @@ const strata_error* strata_by(strata_db* db, strata_bytes author,
       db, authored, [&](const StorePtr& store) -> StatusOr<strata_db*> {
         ASSIGN_OR_RETURN(const std::string_view name, ToView(author, "author"));
         if (name.size() > kAuthorBytesMax) {
-          return InvalidArgumentError(
-              std::string("an author's name may have at most ") +
-              std::to_string(kAuthorBytesMax) + " bytes");
+          return InvalidArgumentError(Format(
+              "an author's name may have at most {} bytes", kAuthorBytesMax));
         }
         return NewHandle<Store>(store->db()->By(name), store);
       });

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "base/format.h"
 #include "base/status.h"
 #include "strata/requests.h"
 
@@ -26,9 +27,8 @@ inline int64_t ToMicroseconds(const std::optional<Timestamp>& time) {
 
 inline StatusOr<Duration> ToTtl(int64_t ttl_ms) {
   if (ttl_ms <= 0 || ttl_ms > kTtlMax / std::chrono::milliseconds(1)) {
-    return InvalidArgumentError(
-        "ttl_ms must be more than 0 and at most 100 years, not " +
-        std::to_string(ttl_ms));
+    return InvalidArgumentError(Format(
+        "ttl_ms must be more than 0 and at most 100 years, not {}", ttl_ms));
   }
   return Duration(std::chrono::milliseconds(ttl_ms));
 }

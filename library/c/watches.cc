@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "library/c/poller.h"
 #include "library/c/requests.h"
 #include "library/c/results.h"
@@ -63,9 +64,8 @@ class Watch : public StoreUser {
     const StatusOr<std::optional<WatchedChanges>> next = reader_->Next(timeout);
     drained_ = next.ok() && !next->has_value();
     if (next.status().code() == Code::kOutOfRange) {
-      return next.status().WithContext(
-          "the watch can resume at revision " +
-          std::to_string(reader_->compact_revision().value()));
+      return next.status().WithContext(Format(
+          "the watch can resume at revision {}", reader_->compact_revision()));
     }
     RETURN_IF_ERROR(next.status());
     if (!next->has_value()) {

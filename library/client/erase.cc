@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/host/reply.h"
 #include "base/wire.h"
 #include "rpc/api/erase_call.h"
@@ -69,7 +70,8 @@ StatusOr<EraseResult> ClusterErasure::Run() {
     result_.remnants.push_back(
         {.kind = Remnant::Kind::kMember,
          .member = name,
-         .description = "the member was not erased: " + error.message()});
+         .description =
+             Format("the member was not erased: {}", error.message())});
   }
   if (erased_ > 0) return result_;
   RETURN_IF_ERROR(first_error);
@@ -121,9 +123,9 @@ StatusOr<EraseResult> ClusterErasure::EraseAt(const std::string& endpoint,
     const auto response = Call(rpc::kEraseMethod, call.Encode(), endpoint);
     if (response.status().code() == Code::kUnimplemented) {
       return UnimplementedError(
-          endpoint +
-          " cannot erase: it is etcd, a proxy or an older Strata. A "
-          "defragmentation clears etcd's database file, but not its log");
+          Format("{} cannot erase: it is etcd, a proxy or an older Strata. A "
+                 "defragmentation clears etcd's database file, but not its log",
+                 endpoint));
     }
     RETURN_IF_ERROR(response.status());
     ASSIGN_OR_RETURN(call, rpc::EraseCall::Decode(*response));

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/format.h"
 #include "base/wire.h"
 #include "engine/errors.h"
 #include "engine/history/keep_requests.h"
@@ -129,8 +130,8 @@ Status CheckClientOptions(const ClientOptions& options) {
         "ClientOptions::env and ClientOptions::logger must be non-null");
   }
   if (options.connections > kConnectionsMax) {
-    return InvalidArgumentError("ClientOptions::connections must be at most " +
-                                std::to_string(kConnectionsMax));
+    return InvalidArgumentError(Format(
+        "ClientOptions::connections must be at most {}", kConnectionsMax));
   }
   return Status::Ok();
 }
@@ -383,8 +384,8 @@ class RemoteDb : public Base {
     Status refused = recent.status();
     if (revision < kept->oldest) {
       // It stays for a user who may not list the gaps of all keys.
-      refused = refused.WithHint("no rule keeps history before revision " +
-                                 std::to_string(kept->oldest.value()));
+      refused = refused.WithHint(
+          Format("no rule keeps history before revision {}", kept->oldest));
     }
     if (kept->oldest == Revision() || revision < kept->oldest)
       return client::WithOldestHint(refused, Calls(), options_.serializable);
@@ -587,7 +588,8 @@ StatusOr<ShrinkProgress> RemoteDb<Base>::Shrink(
                           const CallSettings& with) -> StatusOr<std::string> {
       auto response = core_->channel->CallAndWait(method, "", with);
       if (!is_down(response.status())) return response;
-      return response.status().WithContext("cannot shrink " + endpoint);
+      return response.status().WithContext(
+          Format("cannot shrink {}", endpoint));
     };
     // The defragmentation below has no timeout. So first request the status
     // with the caller's timeout, which limits the wait for a member that is

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/shortage.h"
 #include "engine/errors.h"
@@ -225,10 +226,10 @@ StatusOr<std::vector<WatchedChange>> api::SelectedChanges::ReadAfterToken() {
     return changes;
   }
   return Status(Code::kAborted,
-                "a purge or a compaction has changed revision " +
-                    std::to_string(revision.value()) +
-                    " since the previous page, and this server cannot tell "
-                    "where that page ended; read it again without the token");
+                Format("a purge or a compaction has changed revision {} since "
+                       "the previous page, and this server cannot tell where "
+                       "that page ended; read it again without the token",
+                       revision));
 }
 
 StatusOr<std::vector<WatchedChange>> api::SelectedChanges::ReadAndAdvance() {

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "engine/key_bounds.h"
 #include "library/db/reads.h"
 
@@ -54,10 +55,11 @@ StatusOr<Revision> Db::PurgedRevision() const { return KeepsNothing(); }
 
 Status api::CheckNoPurgeAfter(Revision after, Revision purged) {
   if (purged <= after) return Status::Ok();
-  return OutOfRangeError("a purge has removed changes after revision " +
-                         std::to_string(after.value()) +
-                         ", perhaps the delete of a key; to keep a copy, read "
-                         "all keys again; to list what is left, pass skip_gaps")
+  return OutOfRangeError(
+             Format("a purge has removed changes after revision {}, perhaps "
+                    "the delete of a key; to keep a copy, read all keys again; "
+                    "to list what is left, pass skip_gaps",
+                    after))
       .WithReason(Reason::kCompacted);
 }
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/etcd_errors.h"
+#include "base/format.h"
 #include "base/shortage.h"
 #include "engine/key_bounds.h"
 #include "engine/key_value.h"
@@ -212,9 +213,8 @@ Status ReadView::CheckRevision(Revision requested) const {
     return FailedPreconditionError("the view has been moved from");
   }
   if (requested <= Revision() || requested == revision()) return Status::Ok();
-  return InvalidArgumentError(
-      "a view of revision " + std::to_string(revision().value()) +
-      " cannot read revision " + std::to_string(requested.value()));
+  return InvalidArgumentError(Format(
+      "a view of revision {} cannot read revision {}", revision(), requested));
 }
 
 StatusOr<std::optional<Record>> ReadView::Get(std::string_view key) const try {

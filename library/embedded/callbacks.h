@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/reply.h"
 #include "node/common/errors.h"
 #include "strata/db.h"
@@ -29,9 +30,9 @@ class CallbackScope {
 
 inline Status WouldDeadlock(const std::string& call) {
   return FailedPreconditionError(
-      call +
-      " cannot be called from a callback of the same store, because it would "
-      "wait for that callback; call it from another thread");
+      Format("{} cannot be called from a callback of the same store, because "
+             "it would wait for that callback; call it from another thread",
+             call));
 }
 
 // A reply that may take arbitrarily long. Its caller waits outside the CallGate

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "base/limits.h"
 #include "base/memory.h"
 #include "base/utf8.h"
@@ -34,7 +35,7 @@ constexpr uint64_t kLibraryRequestBytes =
 
 Status Require(bool holds, const std::string& field, const std::string& what) {
   if (holds) return Status::Ok();
-  return InvalidArgumentError("DbOptions::" + field + " must be " + what);
+  return InvalidArgumentError(Format("DbOptions::{} must be {}", field, what));
 }
 
 template <typename Enum>
@@ -63,7 +64,7 @@ Status CheckPageSize(const DbOptions& options) {
       options.backend != BackendKind::kBtree || size == 0 ||
           (std::has_single_bit(size) && size >= 1024 && size <= 65536),
       "btree.page_size",
-      "a power of two from 1024 to 65536, and not " + std::to_string(size));
+      Format("a power of two from 1024 to 65536, and not {}", size));
 }
 
 Status CheckReplicationOptions(const DbOptions& options) {
@@ -228,8 +229,8 @@ Status CheckExistence(Env* env, const node::NodeOptions& node,
                       const DbOptions& options) {
   if (env->Exists(node.data_dir) &&
       env->Open(node.data_dir, OpenMode::kReadOnly).ok()) {
-    return InvalidArgumentError(node.data_dir +
-                                " is a file, but a store is a directory");
+    return InvalidArgumentError(
+        Format("{} is a file, but a store is a directory", node.data_dir));
   }
   // An existing store has a page size already, and ignores the option.
   Status page_size = CheckPageSize(options);
@@ -237,16 +238,17 @@ Status CheckExistence(Env* env, const node::NodeOptions& node,
     return Status::Ok();
   ASSIGN_OR_RETURN(const bool exists, HasStore(env, node::DataPaths(node)));
   if (exists && options.error_if_exists) {
-    return Status(Code::kAlreadyExists,
-                  node.data_dir +
-                      " already holds a store, and DbOptions::error_if_exists "
-                      "is set; choose another directory");
+    return Status(
+        Code::kAlreadyExists,
+        Format("{} already holds a store, and DbOptions::error_if_exists is "
+               "set; choose another directory",
+               node.data_dir));
   }
   if (exists) return Status::Ok();
   if (options.create_if_missing) return page_size;
-  return NotFoundError(node.data_dir +
-                       " holds no store; check the path, or set "
-                       "DbOptions::create_if_missing");
+  return NotFoundError(Format(
+      "{} holds no store; check the path, or set DbOptions::create_if_missing",
+      node.data_dir));
 }
 
 StatusOr<node::NodeOptions> ToNodeOptions(const std::string& directory,

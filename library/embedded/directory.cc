@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/format.h"
 #include "base/host/threads.h"
 #include "base/loop/timer_queue.h"
 #include "library/embedded/db_options.h"
@@ -51,7 +52,7 @@ StatusOr<std::string> DescribeForeignStore(Env* env,
   ASSIGN_OR_RETURN(const std::vector<std::string> names, env->List(directory));
   for (const std::string& name : names) {
     if (name == "IDENTITY" || name.starts_with("OPTIONS-")) {
-      return "a RocksDB database (CURRENT, " + name + ")";
+      return Format("a RocksDB database (CURRENT, {})", name);
     }
   }
   return "a LevelDB database (CURRENT)";
@@ -65,9 +66,9 @@ Status RefuseForeignStore(Env* env, const std::string& directory) {
                    DescribeForeignStore(env, directory));
   if (found.empty()) return Status::Ok();
   return FailedPreconditionError(
-      directory + " holds " + found +
-      ", which Strata cannot open with any backend; choose another directory, "
-      "and copy the keys into it");
+      Format("{} holds {}, which Strata cannot open with any backend; choose "
+             "another directory, and copy the keys into it",
+             directory, found));
 }
 
 bool HasWriter(Env* env, const std::string& directory) {

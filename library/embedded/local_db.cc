@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/fault_domain.h"
 #include "base/posix/memory_env.h"
 #include "base/posix/stderr_logger.h"
@@ -80,9 +81,9 @@ Status LocalDb::Start(const std::string& directory, node::ApplyHook* hook) {
   if (!opened.ok()) {
     return HintIfClusterDirectory(
         opened.status(),
-        "open " + directory +
-            " with strata::Member::Start or with DbOptions::read_only, or "
-            "remove the other members first");
+        Format("open {} with strata::Member::Start or with "
+               "DbOptions::read_only, or remove the other members first",
+               directory));
   }
   own_node_ = *std::move(opened);
   if (threads_->archive != nullptr) threads_->archive->Start(own_node_.get());

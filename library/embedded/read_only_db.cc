@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/host/threads.h"
 #include "base/loop/lazy_loop.h"
 #include "base/mutex.h"
@@ -142,8 +143,9 @@ class ReadOnlyDb final : public StoreDb<ReadOnlyDb> {
 
   Status Refuse(const std::string& call) const {
     if (closed()) return StoreClosedError();
-    return FailedPreconditionError(call + ": " + options_.data_dir +
-                                   " was opened with DbOptions::read_only");
+    return FailedPreconditionError(
+        Format("{}: {} was opened with DbOptions::read_only", call,
+               options_.data_dir));
   }
 
   const node::ReadOnlyOptions options_;

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/host/threads.h"
 #include "base/loop/lazy_loop.h"
 #include "base/posix/owner.h"
@@ -41,9 +42,9 @@ Status CheckRestorePoint(const std::string& source,
   if (!IsArchiveUrl(source) &&
       (options.to_revision || options.to_time || !options.timeline.empty())) {
     return InvalidArgumentError(
-        "to_revision, to_time and timeline need an archive's URL, such as "
-        "file:///directory, but " +
-        source + " is a path");
+        Format("to_revision, to_time and timeline need an archive's URL, such "
+               "as file:///directory, but {} is a path",
+               source));
   }
   return Status::Ok();
 }
@@ -60,7 +61,8 @@ StatusOr<Revision> RevisionOfSnapshot(Env* env, const std::string& path) {
   engine::ChangeId compacted;
   bool tombstone = false;
   if (row && !engine::ParseRevisionKey(*row, &compacted, &tombstone)) {
-    return DataLossError(path + ": cannot decode the compacted revision");
+    return DataLossError(
+        Format("{}: cannot decode the compacted revision", path));
   }
   return std::max({newest, compacted.main, Revision(1)});
 }
@@ -85,8 +87,9 @@ class BackupRestore {
       RETURN_IF_ERROR(env_->List(member_.data_dir).status());
       return Status(
           Code::kAlreadyExists,
-          member_.data_dir +
-              " is not empty; move it away, or restore to another directory");
+          Format(
+              "{} is not empty; move it away, or restore to another directory",
+              member_.data_dir));
     }
     ASSIGN_OR_RETURN(revision_, IsArchiveUrl(source) ? FromArchive(source)
                                                      : FromSnapshot(source));
@@ -99,9 +102,9 @@ class BackupRestore {
   StatusOr<Revision> FromSnapshot(const std::string& path) {
     if (env_->List(path).ok()) {
       return InvalidArgumentError(
-          path +
-          " is a directory, not a snapshot file; for an archive, pass its URL, "
-          "such as file:///directory");
+          Format("{} is a directory, not a snapshot file; for an archive, pass "
+                 "its URL, such as file:///directory",
+                 path));
     }
     ASSIGN_OR_RETURN(const Revision revision, RevisionOfSnapshot(env_, path));
     node::RestoreOptions member = member_;
@@ -143,7 +146,8 @@ class BackupRestore {
 
   void Warn(const std::string& warning) { warnings_.push_back(warning); }
   void WarnOfAlarms(const std::vector<std::string>& cleared) {
-    for (const std::string& alarm : cleared) Warn("cleared the alarm " + alarm);
+    for (const std::string& alarm : cleared)
+      Warn(Format("cleared the alarm {}", alarm));
   }
 
   const RestoreBackupOptions options_;

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "base/posix/stderr_logger.h"
 #include "engine/history/state/kept_state.h"
 #include "engine/read/keyspace.h"
@@ -86,7 +87,7 @@ bool AreNear(uint64_t a, uint64_t b) {
 
 std::string HistoryRemedy(const AutoCompactionOptions& keep) {
   if (!HasRetention(keep)) {
-    return std::string("Nothing discards the history: ") + kSetRetention;
+    return Format("Nothing discards the history: {}", kSetRetention);
   }
   if (keep.keep_bytes > 0) {
     return "The history is being discarded: try again, or lower keep_bytes";
@@ -95,8 +96,9 @@ std::string HistoryRemedy(const AutoCompactionOptions& keep) {
   if (keep.keep_revisions > 0) {
     options += options.empty() ? "keep_revisions" : " and keep_revisions";
   }
-  return "The retention still needs that history: lower " + options +
-         ", or set keep_bytes";
+  return Format(
+      "The retention still needs that history: lower {}, or set keep_bytes",
+      options);
 }
 
 }  // namespace
@@ -179,9 +181,9 @@ void StoreQuota::WarnOfHistory() {
 }
 
 std::string StoreQuota::Explain(const Usage& usage) {
-  std::string text = "about " + std::to_string(usage.data_bytes) +
-                     " bytes of current data and " +
-                     std::to_string(usage.history_bytes) + " bytes of history";
+  std::string text =
+      Format("about {} bytes of current data and {} bytes of history",
+             usage.data_bytes, usage.history_bytes);
   if (store_->Sizes().saved_bytes > 0) text += ", counted before compression";
   if (usage.history_bytes <= usage.data_bytes / 2) {
     text += ". Delete keys and compact";
@@ -197,19 +199,20 @@ std::string StoreQuota::Explain(const Usage& usage) {
 }
 
 std::string StoreQuota::ExplainFull(uint64_t quota_bytes, uint64_t cost) {
-  const std::string quota =
-      "DbOptions::quota_bytes is " + std::to_string(quota_bytes);
+  const std::string quota = Format("DbOptions::quota_bytes is {}", quota_bytes);
   if (cost >= quota_bytes) {
-    return quota + ", and this write alone counts as " + std::to_string(cost) +
-           " bytes; raise the quota, or write less";
+    return Format(
+        "{}, and this write alone counts as {} bytes; raise the quota, or "
+        "write less",
+        quota, cost);
   }
-  return quota + ", and a write of " + std::to_string(cost) +
-         " bytes does not fit beside " + Explain(Measure()) +
-         "; or raise the quota";
+  return Format(
+      "{}, and a write of {} bytes does not fit beside {}; or raise the quota",
+      quota, cost, Explain(Measure()));
 }
 
 std::string StoreQuota::ExplainFullDisk() {
-  return "the store has " + Explain(Measure());
+  return Format("the store has {}", Explain(Measure()));
 }
 
 }  // namespace strata::embed

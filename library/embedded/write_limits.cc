@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "base/format.h"
 #include "node/common/errors.h"
 #include "node/state/validate.h"
 
@@ -11,21 +12,20 @@ Status NameLimit(const Status& error,
                  const etcdserverpb::InternalRaftRequest& request,
                  const DbOptions& options) {
   if (error.reason() == Reason::kRequestTooLarge) {
-    return error.WithHint("it has " + std::to_string(request.ByteSizeLong()) +
-                          " bytes, and DbOptions::max_request_bytes is " +
-                          std::to_string(options.max_request_bytes) +
-                          "; raise the option, or write less at a time");
+    return error.WithHint(
+        Format("it has {} bytes, and DbOptions::max_request_bytes is {}; raise "
+               "the option, or write less at a time",
+               request.ByteSizeLong(), options.max_request_bytes));
   }
   if (error.reason() == Reason::kTooManyOps) {
     if (options.max_txn_ops == DbOptions::kDefaultTxnOps) {
-      return error.WithHint("transactions nest at most " +
-                            std::to_string(node::kMaxTxnDepth) + " deep");
+      return error.WithHint(
+          Format("transactions nest at most {} deep", node::kMaxTxnDepth));
     }
-    return error.WithHint("DbOptions::max_txn_ops is " +
-                          std::to_string(options.max_txn_ops) +
-                          ", and transactions nest at most " +
-                          std::to_string(node::kMaxTxnDepth) +
-                          " deep; raise the option, or write less at a time");
+    return error.WithHint(
+        Format("DbOptions::max_txn_ops is {}, and transactions nest at most {} "
+               "deep; raise the option, or write less at a time",
+               options.max_txn_ops, node::kMaxTxnDepth));
   }
   // The Db's own quota has given a hint.
   if (error.reason() == Reason::kNoSpace && error.hint().empty()) {

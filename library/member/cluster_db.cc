@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "library/member/member_options.h"
 #include "node/common/errors.h"
@@ -45,14 +46,15 @@ Status ClusterDb::NoLeaderError() const {
   for (const auto& [id, peer] : membership.members) {
     if (id == id_ || transport_ == nullptr || transport_->Active(id)) continue;
     unreachable += unreachable.empty() ? ", and no connection to " : " or ";
-    if (!peer.name.empty()) unreachable += peer.name + " at ";
+    if (!peer.name.empty()) unreachable += Format("{} at ", peer.name);
     unreachable += Join(peer.peer_urls, ",");
   }
   return UnavailableError(
-      "there is no leader" + unreachable +
-      "; check that a majority of the members run, can reach each other, and "
-      "agree on peers, cluster_token and the CA of peer_tls; if a majority is "
-      "permanently lost, see MemberOptions::recover_from");
+      Format("there is no leader{}; check that a majority of the members run, "
+             "can reach each other, and agree on peers, cluster_token and the "
+             "CA of peer_tls; if a majority is permanently lost, see "
+             "MemberOptions::recover_from",
+             unreachable));
 }
 
 Leadership ClusterDb::leadership() const {
@@ -155,10 +157,11 @@ std::string ClusterDb::DescribeMove(const std::string& peer_url) const {
       std::ranges::count(self->second.peer_urls, peer_url) > 0) {
     return "";
   }
-  return "MemberOptions::peers has this member at " + peer_url +
-         ", but its cluster dials " + Join(self->second.peer_urls, ",") +
-         "; to move it, call UpdateMember on another member; to start a copy "
-         "as a cluster of its own, set recover_from";
+  return Format(
+      "MemberOptions::peers has this member at {}, but its cluster dials {}; "
+      "to move it, call UpdateMember on another member; to start a copy as a "
+      "cluster of its own, set recover_from",
+      peer_url, Join(self->second.peer_urls, ","));
 }
 
 Status ClusterDb::AdoptSingleNode(const std::string& peer_url, size_t peers) {

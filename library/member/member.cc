@@ -12,6 +12,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/format.h"
 #include "base/host/reply.h"
 #include "base/logger.h"
 #include "base/loop.h"
@@ -333,11 +334,12 @@ Status RunningMember::WaitReady(Duration timeout) {
     if (control_->Now() >= deadline) {
       const std::string reason = logger_.wait_reason();
       const std::string moved = ReportMove();
-      return Status(Code::kDeadlineExceeded,
-                    "member " + Quoted(options_.name) + " is not ready: " +
-                        (reason.empty() || slot()->Get().ok() ? status.message()
-                                                              : reason) +
-                        (moved.empty() ? "" : "; " + moved));
+      return Status(
+          Code::kDeadlineExceeded,
+          Format(
+              "member {} is not ready: {}{}", Quoted(options_.name),
+              reason.empty() || slot()->Get().ok() ? status.message() : reason,
+              moved.empty() ? "" : "; " + moved));
     }
     slot()->Sleep(kRetryPause);
     FaultDomain::CheckProgress();

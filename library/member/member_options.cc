@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "base/limits.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -22,7 +23,8 @@ constexpr int kHeartbeatsPerElection = 5;
 
 Status Require(bool holds, const std::string& field, const std::string& what) {
   if (holds) return Status::Ok();
-  return InvalidArgumentError("MemberOptions::" + field + " must be " + what);
+  return InvalidArgumentError(
+      Format("MemberOptions::{} must be {}", field, what));
 }
 
 bool IsName(const std::string& name) {
@@ -49,7 +51,7 @@ Status CheckCluster(const MemberOptions& options) {
                           "non-empty UTF-8 without ',' or '='"));
   RETURN_IF_ERROR(Require(
       options.peers.empty() || options.peers.contains(options.name), "peers",
-      "empty or include this member's name, " + Quoted(options.name)));
+      Format("empty or include this member's name, {}", Quoted(options.name))));
   RETURN_IF_ERROR(Require(!options.join || options.peers.size() > 1, "peers",
                           "the list of all members if `join` is set"));
   RETURN_IF_ERROR(Require(!options.auto_rejoin || !options.peers.empty(),
@@ -97,15 +99,15 @@ StatusOr<std::vector<ListenUrl>> ListenUrlsOf(const PortOptions& port) {
   const StatusOr<ListenUrl> listen = ParseListenUrl(url);
   if (!listen.ok()) {
     const bool has_remedy = !separate && !port.listen_field.empty();
-    return InvalidArgumentError(
-        "MemberOptions::" + field + ": cannot listen at " + url +
-        ", because its host is not an IP address" +
-        (has_remedy ? "; set " + port.listen_field : ""));
+    return InvalidArgumentError(Format(
+        "MemberOptions::{}: cannot listen at {}, because its host is not an IP "
+        "address{}",
+        field, url, has_remedy ? Format("; set {}", port.listen_field) : ""));
   }
-  RETURN_IF_ERROR(
-      Require(!listen->tls ||
-                  (!port.tls->cert_file.empty() && !port.tls->key_file.empty()),
-              port.tls_field, "a certificate and its key, for " + url));
+  RETURN_IF_ERROR(Require(
+      !listen->tls ||
+          (!port.tls->cert_file.empty() && !port.tls->key_file.empty()),
+      port.tls_field, Format("a certificate and its key, for {}", url)));
   return std::vector<ListenUrl>{*listen};
 }
 
@@ -224,7 +226,8 @@ void SetLimits(const DbOptions& db, ServerOptions* server) {
 
 StatusOr<std::string> ParseMemberUrl(const std::string& url) {
   if (!IsUtf8(url) || url.contains(',')) {
-    return InvalidArgumentError("expected one URL in UTF-8: " + Quoted(url));
+    return InvalidArgumentError(
+        Format("expected one URL in UTF-8: {}", Quoted(url)));
   }
   return ParseUrl(url);
 }

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "base/loop/detached.h"
 #include "library/plugin_check/rules.h"
 #include "library/plugin_check/tasks.h"
@@ -48,9 +49,9 @@ Status ExpectNewLog(Trial& trial) {
   const StatusOr<uint64_t> last = log->LastIndex();
   RETURN_IF_ERROR(last.status().WithContext("LastIndex"));
   if (*last == 0) return Status::Ok();
-  return Violation("LastIndex of the new log " + trial.log() + " is " +
-                   std::to_string(*last) +
-                   "; remove the logs of an earlier run");
+  return Violation(Format(
+      "LastIndex of the new log {} is {}; remove the logs of an earlier run",
+      trial.log(), *last));
 }
 
 // The threads share `trial`, because they may outlive this call.
@@ -93,7 +94,7 @@ Status CheckArguments(const ReplicationFactory& factory,
     if (std::none_of(
             std::begin(kRules), std::end(kRules),
             [&](const NamedRule& rule) { return rule.name == name; })) {
-      return InvalidArgumentError("there is no rule \"" + name + "\"");
+      return InvalidArgumentError(Format("there is no rule \"{}\"", name));
     }
   }
   return Status::Ok();
@@ -111,8 +112,8 @@ std::string ReplicationReport::ToString() const {
   std::string text;
   for (const Rule& rule : rules) {
     text += rule.status.ok()
-                ? "ok     " + rule.name + "\n"
-                : "FAILED " + rule.name + ": " + rule.status.message() + "\n";
+                ? Format("ok     {}\n", rule.name)
+                : Format("FAILED {}: {}\n", rule.name, rule.status.message());
   }
   return text;
 }

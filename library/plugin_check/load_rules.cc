@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/host/threads.h"
 #include "library/plugin_check/rules.h"
 #include "library/plugin_check/tasks.h"
@@ -44,7 +45,7 @@ class Load {
     ASSIGN_OR_RETURN(Instance log, trial_->Connect());
     Worker* const worker = &workers_.emplace_back();
     worker->log = std::move(log);
-    worker->name = "instance " + std::to_string(workers_.size());
+    worker->name = Format("instance {}", workers_.size());
     for (const auto step : {&Load::Append, &Load::Read, &Load::Poll}) {
       tasks_.Repeat([this, step, worker] {
         SleepFor(kThinkTime);
@@ -61,7 +62,7 @@ class Load {
           RETURN_IF_ERROR(tasks_.status());
           return worker.acknowledged_batches >= goal;
         },
-        "the appends of " + worker.name + " make no progress");
+        Format("the appends of {} make no progress", worker.name));
   }
 
   // Ends the load, and compares the log with what each instance did and saw.
@@ -73,19 +74,20 @@ class Load {
     std::map<std::string, uint64_t> indexes;
     for (const std::string& entry : all) {
       if (!indexes.emplace(entry, indexes.size() + 1).second) {
-        return Violation("\"" + entry + "\" was committed twice");
+        return Violation(Format("\"{}\" was committed twice", entry));
       }
     }
     for (const Worker& worker : workers_) {
       RETURN_IF_ERROR(VerifyBatches(worker, &indexes));
       Texts prefix = all;
       if (worker.read.size() < all.size()) prefix.resize(worker.read.size());
-      RETURN_IF_ERROR(ExpectSame(worker.read, prefix, 0)
-                          .WithContext(worker.name + " read another log"));
+      RETURN_IF_ERROR(
+          ExpectSame(worker.read, prefix, 0)
+              .WithContext(Format("{} read another log", worker.name)));
     }
     if (indexes.empty()) return Status::Ok();
-    return Violation("no instance appended entry " +
-                     std::to_string(indexes.begin()->second));
+    return Violation(
+        Format("no instance appended entry {}", indexes.begin()->second));
   }
 
  private:
@@ -99,8 +101,8 @@ class Load {
     const size_t number = worker->batches.size();
     Batch& batch = worker->batches.emplace_back();
     for (size_t i = 0; i <= number % 3; ++i) {
-      batch.entries.push_back(worker->name + ", batch " +
-                              std::to_string(number) + "." + std::to_string(i));
+      batch.entries.push_back(
+          Format("{}, batch {}.{}", worker->name, number, i));
     }
     const Status status = AppendTexts(*worker->log, batch.entries);
     batch.acknowledged = status.ok();
@@ -138,9 +140,9 @@ class Load {
     if (!last.ok()) return Tolerate(last.status().WithContext("LastIndex"));
     Reported(*last);
     if (*last >= committed) return Status::Ok();
-    return Violation("LastIndex returned " + std::to_string(*last) +
-                     " although entry " + std::to_string(committed) +
-                     " was committed before the call");
+    return Violation(Format(
+        "LastIndex returned {} although entry {} was committed before the call",
+        *last, committed));
   }
 
   // Removes the worker's entries from `indexes`.
@@ -155,12 +157,14 @@ class Load {
         const auto found = indexes->extract(entry);
         const std::string quoted = "\"" + entry + "\"";
         if (found.empty()) {
-          if (batch.acknowledged) return Violation(quoted + " was lost");
+          if (batch.acknowledged)
+            return Violation(Format("{} was lost", quoted));
           missing = true;
         } else if (missing) {
-          return Violation(quoted + " committed without its predecessor");
+          return Violation(
+              Format("{} committed without its predecessor", quoted));
         } else if (std::exchange(previous, found.mapped()) > found.mapped()) {
-          return Violation(quoted + " overtook an earlier entry");
+          return Violation(Format("{} overtook an earlier entry", quoted));
         }
       }
       if (batch.acknowledged) acknowledged_up_to = previous;
@@ -215,7 +219,7 @@ Status CheckUnconfirmed(Trial& trial) {
   const auto forbid = [&held](bool happened, const std::string& what) {
     SleepFor(10 * kThinkTime);
     if (!happened || !held) return Status::Ok();
-    return Violation(what + " an entry that is not durable");
+    return Violation(Format("{} an entry that is not durable", what));
   };
   hold_commits(true);
   Tasks tasks;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/host/threads.h"
 #include "library/plugin_check/rules.h"
 #include "library/plugin_check/tasks.h"
@@ -55,7 +56,7 @@ Status ExpectAllCallsFail(Replication& log) {
       {"Trim", log.Trim(1)}};
   for (const auto& [method, status] : results) {
     if (status.ok()) {
-      return Violation(std::string(method) + " succeeded after Stop");
+      return Violation(Format("{} succeeded after Stop", method));
     }
   }
   return Status::Ok();
@@ -69,8 +70,9 @@ Status CheckEmpty(Trial& trial) {
   const auto snapshot =
       log->FetchSnapshot([](std::string_view) { return Status::Ok(); });
   if (snapshot.status().code() == Code::kNotFound) return Status::Ok();
-  return Violation("FetchSnapshot of a new log returned " +
-                   snapshot.ToString() + " instead of NotFound");
+  return Violation(
+      Format("FetchSnapshot of a new log returned {} instead of NotFound",
+             snapshot.ToString()));
 }
 
 Status CheckOrder(Trial& trial) {
@@ -109,9 +111,9 @@ Status CheckReadLimit(Trial& trial) {
   for (const uint64_t max_bytes : {1, 100, 250}) {
     ASSIGN_OR_RETURN(const auto entries, log->Read(0, max_bytes, kMoment));
     if (entries.empty() || (entries.size() - 1) * 100 >= max_bytes) {
-      return Violation("Read returned " + std::to_string(entries.size()) +
-                       " entries of 100 bytes for a max_bytes of " +
-                       std::to_string(max_bytes));
+      return Violation(
+          Format("Read returned {} entries of 100 bytes for a max_bytes of {}",
+                 entries.size(), max_bytes));
     }
   }
   return Status::Ok();

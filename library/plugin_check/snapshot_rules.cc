@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/format.h"
 #include "library/plugin_check/rules.h"
 #include "library/plugin_check/tasks.h"
 
@@ -57,13 +58,13 @@ Fetched Fetch(Replication& log, const Task& at_first_piece = nullptr) {
 Status ExpectWhole(const Fetched& fetched, uint64_t oldest, uint64_t newest) {
   RETURN_IF_ERROR(fetched.index.status().WithContext("FetchSnapshot"));
   const std::string what =
-      "FetchSnapshot returned snapshot " + std::to_string(*fetched.index);
+      Format("FetchSnapshot returned snapshot {}", *fetched.index);
   if (*fetched.index < oldest || *fetched.index > newest) {
-    return Violation(what + " instead of " + std::to_string(newest));
+    return Violation(Format("{} instead of {}", what, newest));
   }
   if (fetched.bytes == SnapshotOf(*fetched.index)) return Status::Ok();
-  return Violation(what + " torn or altered, with " +
-                   std::to_string(fetched.bytes.size()) + " bytes");
+  return Violation(
+      Format("{} torn or altered, with {} bytes", what, fetched.bytes.size()));
 }
 
 Status ExpectSnapshot(Replication& log, uint64_t index) {
@@ -92,9 +93,9 @@ Status ExpectTrimmedOrKept(Replication& log, uint64_t after, const Texts& all) {
       (*entries)[0].bytes == all[after]) {
     return Status::Ok();
   }
-  return Violation("Read after " + std::to_string(after) +
-                   " returned neither the next entry nor OutOfRange, but " +
-                   entries.ToString());
+  return Violation(Format(
+      "Read after {} returned neither the next entry nor OutOfRange, but {}",
+      after, entries.ToString()));
 }
 
 Status GiveUp() { return UnavailableError("the callback failed on purpose"); }
@@ -158,7 +159,7 @@ Status CheckTrim(Trial& trial) {
   for (const int index : {5, 5, 2, 11, 12}) {
     RETURN_IF_ERROR(logs[index % 2]->Trim(index).WithContext("Trim"));
     if (index > trimmed) trimmed = index;
-    const std::string context = "after Trim(" + std::to_string(index) + ")";
+    const std::string context = Format("after Trim({})", index);
     for (const Instance& log : logs) {
       const Texts kept(all.begin() + trimmed, all.end());
       RETURN_IF_ERROR(

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "library/plugin_check/rules.h"
 #include "library/plugin_check/tasks.h"
 #include "strata/db.h"
@@ -35,8 +36,7 @@ Status ExpectTally(Db& db) {
   ASSIGN_OR_RETURN(const auto tally, db.Get(kTally));
   const size_t found = tally.has_value() ? (*tally)->value.size() : 0;
   if (found == kTotal) return Status::Ok();
-  return Violation("a store has " + std::to_string(found) + " of " +
-                   std::to_string(kTotal) + " updates");
+  return Violation(Format("a store has {} of {} updates", found, kTotal));
 }
 
 Status UpdateConcurrently(Trial& trial, const Stores& stores) {
@@ -131,8 +131,9 @@ Status RunShortLived(Trial& trial) {
 Status InNewDirectory(Trial& trial, Status (*run)(Trial&)) {
   Env* const env = Env::Posix();
   if (trial.directory().empty() || env->Exists(trial.directory())) {
-    return InvalidArgumentError("the directory \"" + trial.directory() +
-                                "\" must be a path that does not exist");
+    return InvalidArgumentError(
+        Format("the directory \"{}\" must be a path that does not exist",
+               trial.directory()));
   }
   const Status status = RunCatching([&] { return run(trial); });
   const Status removed = env->RemoveAll(trial.directory());

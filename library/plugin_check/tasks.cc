@@ -4,13 +4,15 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
+
 namespace strata::kit {
 
 Status RunCatching(const Task& task) {
   try {
     return task();
   } catch (const std::exception& exception) {
-    return InternalError(std::string("exception: ") + exception.what());
+    return InternalError(Format("exception: {}", exception.what()));
   } catch (...) {
     return InternalError("exception of an unknown type");
   }

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/threads.h"
 
 namespace strata::kit {
@@ -15,7 +16,7 @@ std::string Abbreviated(std::string_view bytes) {
   std::replace_if(
       text.begin(), text.end(),
       [](unsigned char c) { return c < ' ' || c > '~'; }, '?');
-  return "\"" + text + "\" (" + std::to_string(bytes.size()) + " bytes)";
+  return Format("\"{}\" ({} bytes)", text, bytes.size());
 }
 
 }  // namespace
@@ -70,13 +71,13 @@ StatusOr<Texts> Trial::ReadUpTo(Replication& log, uint64_t after,
     const auto read = [&]() -> StatusOr<bool> {
       const auto entries =
           log.Read(position, 1 << 20, std::chrono::milliseconds(50));
-      RETURN_IF_ERROR(entries.status().WithContext("Read after " +
-                                                   std::to_string(position)));
+      RETURN_IF_ERROR(
+          entries.status().WithContext(Format("Read after {}", position)));
       RETURN_IF_ERROR(Collect(*entries, position, &texts));
       return !entries->empty();
     };
-    RETURN_IF_ERROR(Eventually(read, "Read does not return committed entry " +
-                                         std::to_string(position + 1)));
+    RETURN_IF_ERROR(Eventually(
+        read, Format("Read does not return committed entry {}", position + 1)));
   }
   return texts;
 }
@@ -96,7 +97,7 @@ Status Violation(std::string message) {
 Texts NumberedEntries(int count) {
   Texts texts;
   for (int i = 1; i <= count; ++i) {
-    texts.push_back("entry " + std::to_string(i));
+    texts.push_back(Format("entry {}", i));
   }
   return texts;
 }
@@ -110,8 +111,8 @@ Status Collect(const std::vector<Replication::Entry>& entries, uint64_t after,
                Texts* texts) {
   for (const Replication::Entry& entry : entries) {
     if (entry.index != ++after) {
-      return Violation("Read returned index " + std::to_string(entry.index) +
-                       " instead of " + std::to_string(after));
+      return Violation(
+          Format("Read returned index {} instead of {}", entry.index, after));
     }
     texts->push_back(entry.bytes);
   }
@@ -122,18 +123,19 @@ Status ExpectLastIndex(Replication& log, uint64_t expected) {
   const StatusOr<uint64_t> last = log.LastIndex();
   RETURN_IF_ERROR(last.status().WithContext("LastIndex"));
   if (*last == expected) return Status::Ok();
-  return Violation("LastIndex returned " + std::to_string(*last) + " after " +
-                   std::to_string(expected) + " entries were committed");
+  return Violation(
+      Format("LastIndex returned {} after {} entries were committed", *last,
+             expected));
 }
 
 Status ExpectSame(const Texts& found, const Texts& expected, uint64_t after) {
   const auto [left, right] = std::mismatch(found.begin(), found.end(),
                                            expected.begin(), expected.end());
   if (left == found.end() && right == expected.end()) return Status::Ok();
-  return Violation(
-      "index " + std::to_string(after + 1 + (left - found.begin())) + " has " +
-      (left == found.end() ? "nothing" : Abbreviated(*left)) + " instead of " +
-      (right == expected.end() ? "nothing" : Abbreviated(*right)));
+  return Violation(Format(
+      "index {} has {} instead of {}", after + 1 + (left - found.begin()),
+      left == found.end() ? "nothing" : Abbreviated(*left),
+      right == expected.end() ? "nothing" : Abbreviated(*right)));
 }
 
 }  // namespace strata::kit

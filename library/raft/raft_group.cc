@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/host/descriptors.h"
 #include "base/host/fault_domain.h"
 #include "base/host/reply.h"
@@ -56,15 +57,16 @@ Status CheckAddress(const std::string& address) {
       ParseInteger<uint16_t>(port).value_or(0) != 0) {
     return Status::Ok();
   }
-  return InvalidArgumentError("\"" + Printable(address) +
-                              "\" is not an address like 10.0.0.1:7001");
+  return InvalidArgumentError(Format(
+      "\"{}\" is not an address like 10.0.0.1:7001", Printable(address)));
 }
 
 Status CheckPeers(const RaftGroupOptions& options) {
   RETURN_IF_ERROR(CheckName(options.name));
   if (!options.peers.contains(options.name)) {
-    return InvalidArgumentError("`peers` lacks the address of this member, \"" +
-                                Printable(options.name) + "\"");
+    return InvalidArgumentError(
+        Format("`peers` lacks the address of this member, \"{}\"",
+               Printable(options.name)));
   }
   Roster roster;
   for (const auto& [name, address] : options.peers) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "library/shared/messages.h"
@@ -148,9 +149,10 @@ Status AdoptCommonOptions(std::string encoded, DbOptions* own) {
   const DbOptions defaults;
   ForEachCommonOption(adopt, *own, common, defaults);
   if (!conflicts.empty()) {
-    return FailedPreconditionError(conflicts +
-                                   "; pass the same or leave it out, or close "
-                                   "the store in all processes first");
+    return FailedPreconditionError(
+        Format("{}; pass the same or leave it out, or close the store in all "
+               "processes first",
+               conflicts));
   }
   if (own->archive.url.starts_with("s3://") &&
       own->archive.s3.driver == nullptr) {

@@ -5,6 +5,7 @@
 #include <new>
 
 #include "base/crc32c.h"
+#include "base/format.h"
 
 namespace strata::embed::shared {
 namespace {
@@ -343,9 +344,10 @@ StatusOr<std::string> Mailbox::Load(const char* kind, CallId call,
     RETURN_IF_ERROR(file->ReadAt(0, message.size(), message.data()));
   }
   if (crc32c::Value(message) == envelope.crc) return message;
-  return DataLossError(directory_ + ": a " + kind +
-                       " was changed in transit; no other program may write "
-                       "to this directory");
+  return DataLossError(
+      Format("{}: a {} was changed in transit; no other program may write to "
+             "this directory",
+             directory_, kind));
 }
 
 // A file that stays behind is overwritten by the slot's next large message.

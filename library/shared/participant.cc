@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/interrupt.h"
 #include "base/host/threads.h"
 #include "base/random.h"
@@ -169,7 +170,8 @@ Status Participant::LockDatabase(bool is_first) {
 // written to the store since.
 Status Participant::Found() {
   ASSIGN_OR_RETURN(holds_writer_lock_, state_->TryLock(kWriterLock));
-  if (!holds_writer_lock_) return UnavailableError(paths_.state + " is locked");
+  if (!holds_writer_lock_)
+    return UnavailableError(Format("{} is locked", paths_.state));
   RETURN_IF_ERROR(LockDatabase(/*is_first=*/true));
   if (env_->Exists(paths_.leases)) RETURN_IF_ERROR(env_->Remove(paths_.leases));
   memory_->version = kStateVersion;
@@ -190,15 +192,15 @@ Status Participant::Found() {
 Status Participant::Adopt(int other_process) {
   ASSIGN_OR_RETURN(std::string other,
                    NameHolder(*state_, *memory_, kWriterLock));
-  if (other.empty()) other = "process " + std::to_string(other_process);
-  const std::string open = directory_ + " is open in " + other + " with ";
+  if (other.empty()) other = Format("process {}", other_process);
+  const std::string open = Format("{} is open in {} with ", directory_, other);
   if (database_ == nullptr) {
-    return FailedPreconditionError(open +
-                                   "another database, which was deleted");
+    return FailedPreconditionError(
+        Format("{}another database, which was deleted", open));
   }
   if (memory_->version != kStateVersion) {
-    return FailedPreconditionError(
-        open + "another version of Strata; close it in all processes first");
+    return FailedPreconditionError(Format(
+        "{}another version of Strata; close it in all processes first", open));
   }
   const size_t size =
       std::min<size_t>(memory_->options_size, memory_->options.size());
@@ -314,13 +316,14 @@ StatusOr<std::string> Participant::Call(
       std::ignore = unfinished.release();
       if (reply->ok() || request.method != Method::kWrite)
         return *std::move(reply);
-      return UnavailableError(reply->status().message() +
-                              "; the write may have been applied");
+      return UnavailableError(Format("{}; the write may have been applied",
+                                     reply->status().message()));
     }
     if (check != nullptr) RETURN_IF_ERROR(check(call));
     if (const Status interrupt = patience.CheckInterruptIfLate();
         !interrupt.ok()) {
-      return interrupt.WithMessage(interrupt.message() + ". " + give_up());
+      return interrupt.WithMessage(
+          Format("{}. {}", interrupt.message(), give_up()));
     }
     FaultDomain::CheckProgress();
     if (patience.IsOver(/*pongs_count=*/memory_->takeover_failed == 0)) {
@@ -388,24 +391,25 @@ Status Participant::Timeout(const Patience& patience, uint32_t lock,
                    NameHolder(*state_, *memory_, lock));
   const int64_t timeout_ms =
       options_.shared_timeout / std::chrono::milliseconds(1);
-  const std::string time =
-      std::to_string(timeout_ms *
-                     (patience.was_slow() ? kSlowWriterFactor : 1)) +
-      " ms";
+  const std::string time = Format(
+      "{} ms", timeout_ms * (patience.was_slow() ? kSlowWriterFactor : 1));
   std::string why =
-      holder + " has not responded for " + time + "; continue or kill it";
+      Format("{} has not responded for {}; continue or kill it", holder, time);
   if (holder.empty()) {
-    why = "no process has served as the writer for " + time;
+    why = Format("no process has served as the writer for {}", time);
   } else if (patience.was_slow()) {
-    why = holder + " runs, but has not finished after " + time +
-          "; check its disk and its load, or raise DbOptions::shared_timeout";
+    why = Format(
+        "{} runs, but has not finished after {}; check its disk and its load, "
+        "or raise DbOptions::shared_timeout",
+        holder, time);
   }
   const MutexLock locked(&mutex_);
   if (memory_->takeover_failed != 0 && !takeover_error_.ok()) {
-    why += ". This process could not take over: " + takeover_error_.message();
+    why += Format(". This process could not take over: {}",
+                  takeover_error_.message());
   }
   return Status(Code::kDeadlineExceeded,
-                directory_ + ": " + why + ". " + outcome);
+                Format("{}: {}. {}", directory_, why, outcome));
 }
 
 }  // namespace strata::embed::shared

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "base/format.h"
 #include "base/posix/namespaces.h"
 #include "base/text.h"
 
@@ -30,7 +31,7 @@ StatusOr<std::string> NameHolder(const SharedFile& file,
                                  const SharedMemory& memory, uint32_t lock) {
   ASSIGN_OR_RETURN(const int process, file.Holder(lock));
   if (process == 0) return std::string();
-  std::string name = "process " + std::to_string(process);
+  std::string name = Format("process {}", process);
   const LockOrigin& origin = OriginOf(memory.origins, lock);
   const uint64_t pid_namespace = origin.pid_namespace;
   if (memory.version != kStateVersion || origin.lock != lock ||
@@ -42,8 +43,8 @@ StatusOr<std::string> NameHolder(const SharedFile& file,
   for (const char letter : origin.host) {
     if (letter != '\0') host += letter;
   }
-  return name + " in another container (host name " + Quoted(host) +
-         ", PID namespace " + std::to_string(pid_namespace) + ")";
+  return Format("{} in another container (host name {}, PID namespace {})",
+                name, Quoted(host), pid_namespace);
 }
 
 }  // namespace strata::embed::shared

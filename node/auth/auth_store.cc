@@ -7,6 +7,7 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/random.h"
 #include "engine/backend.h"
 #include "node/auth/password.h"
@@ -31,8 +32,8 @@ Status ReadRecords(const engine::Store& store, engine::Table table,
   ASSIGN_OR_RETURN(const auto read, store.List(table));
   for (const auto& [key, value] : read) {
     if (!(*records)[key].ParseFromString(value)) {
-      return DataLossError("cannot decode a record in the auth tables: " +
-                           Printable(key));
+      return DataLossError(Format(
+          "cannot decode a record in the auth tables: {}", Printable(key)));
     }
   }
   return Status::Ok();

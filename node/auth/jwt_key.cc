@@ -12,6 +12,8 @@
 #include <array>
 #include <utility>
 
+#include "base/format.h"
+
 namespace strata::node {
 namespace {
 
@@ -122,9 +124,9 @@ StatusOr<std::unique_ptr<const JwtKey>> JwtKey::New(
     const bool known = key->kind_ != Kind::kEcdsa || family == "ES";
     if (!known || key->digest_ == nullptr) {
       return InvalidArgumentError(
-          "sign-method must be HS, RS, PS or ES with 256, 384 or 512, or "
-          "EdDSA, not \"" +
-          std::string(method) + "\"");
+          Format("sign-method must be HS, RS, PS or ES with 256, 384 or 512, "
+                 "or EdDSA, not \"{}\"",
+                 method));
     }
   }
   RETURN_IF_ERROR(key->Load(public_text, private_text));
@@ -157,20 +159,21 @@ Status JwtKey::Load(const std::string& public_text,
                     const std::string& private_text) {
   if (kind_ == Kind::kHmac) {
     if (private_text.empty()) {
-      return InvalidArgumentError(method_ + " needs a priv-key");
+      return InvalidArgumentError(Format("{} needs a priv-key", method_));
     }
     secret_ = private_text;
     may_sign_ = true;
     return Status::Ok();
   }
   if (public_text.empty() && private_text.empty()) {
-    return InvalidArgumentError(method_ + " needs a pub-key or a priv-key");
+    return InvalidArgumentError(
+        Format("{} needs a pub-key or a priv-key", method_));
   }
   Pkey shared =
       public_text.empty() ? nullptr : Read(public_text, EVP_PKEY_PUBLIC_KEY);
   if (!public_text.empty() && shared == nullptr) {
-    return InvalidArgumentError("pub-key is not a PEM public key" +
-                                WhyNoKey(public_text));
+    return InvalidArgumentError(
+        Format("pub-key is not a PEM public key{}", WhyNoKey(public_text)));
   }
   if (private_text.empty()) {
     key_ = std::move(shared);
@@ -178,8 +181,8 @@ Status JwtKey::Load(const std::string& public_text,
   }
   key_ = Read(private_text, EVP_PKEY_KEYPAIR);
   if (key_ == nullptr) {
-    return InvalidArgumentError("priv-key is not a PEM private key" +
-                                WhyNoKey(private_text));
+    return InvalidArgumentError(
+        Format("priv-key is not a PEM private key{}", WhyNoKey(private_text)));
   }
   if (shared != nullptr && EVP_PKEY_eq(key_.get(), shared.get()) != 1) {
     return InvalidArgumentError("pub-key does not match priv-key");
@@ -193,15 +196,16 @@ Status JwtKey::CheckKind() const {
                            : kind_ == Kind::kEdDsa ? "ED25519"
                                                    : "RSA";
   if (EVP_PKEY_is_a(key_.get(), kind) != 1) {
-    return InvalidArgumentError(method_ + " needs a key of type " + kind);
+    return InvalidArgumentError(
+        Format("{} needs a key of type {}", method_, kind));
   }
   if (kind_ != Kind::kEcdsa) return Status::Ok();
   // P-256, P-384 and P-521.
   const int bits = EVP_PKEY_get_bits(key_.get());
   const int digest_bits = 8 * EVP_MD_get_size(digest_);
   if (bits == (digest_bits == 512 ? 521 : digest_bits)) return Status::Ok();
-  return InvalidArgumentError(method_ + " cannot be used with a curve of " +
-                              std::to_string(bits) + " bits");
+  return InvalidArgumentError(
+      Format("{} cannot be used with a curve of {} bits", method_, bits));
 }
 
 std::string JwtKey::Hmac(std::string_view text) const {

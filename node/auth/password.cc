@@ -5,6 +5,8 @@
 
 #include <memory>
 
+#include "base/format.h"
+
 namespace strata::node {
 namespace {
 
@@ -46,9 +48,9 @@ StatusOr<std::string> HashPassword(std::string_view password, int cost,
                        setting.data(), static_cast<int>(setting.size()));
   std::string hash = made == nullptr ? "" : Crypt(password, made);
   if (hash.size() <= kPrefixBytes) {
-    return InternalError(
-        "the system's crypt library does not support bcrypt with cost " +
-        std::to_string(cost));
+    return InternalError(Format(
+        "the system's crypt library does not support bcrypt with cost {}",
+        cost));
   }
   return hash.replace(0, kPrefixBytes, kStored);
 }

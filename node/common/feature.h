@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "base/format.h"
 #include "base/status.h"
 
 namespace strata::node {
@@ -13,13 +14,15 @@ enum class Feature { kDeadlines, kKeptHistory };
 inline Status Unsupported(Feature feature, const std::string& why) {
   if (feature == Feature::kKeptHistory) {
     return FailedPreconditionError(
-               "cannot change kept history: " + why +
-               ", which ignores rules and purges; upgrade or replace it")
+               Format("cannot change kept history: {}, which ignores rules and "
+                      "purges; upgrade or replace it",
+                      why))
         .WithReason(Reason::kKeepUnsupported);
   }
   return FailedPreconditionError(
-             "cannot store a TTL: " + why +
-             ", which drops deadlines; upgrade or replace it, or use a lease")
+             Format("cannot store a TTL: {}, which drops deadlines; upgrade or "
+                    "replace it, or use a lease",
+                    why))
       .WithReason(Reason::kDeadlinesUnsupported);
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "engine/meta.h"
 #include "engine/store/restore.h"
 #include "node/directory/first_log.h"
@@ -157,8 +158,9 @@ StatusOr<Level> RestoredLevel(const std::string& backup,
   if (!options.level.has_value()) {
     if (found.ok()) return found;
     return FailedPreconditionError(
-        options.data_dir + " was restored from a backup of an unknown level (" +
-        found.status().message() + "); choose a level with --etcd-level");
+        Format("{} was restored from a backup of an unknown level ({}); choose "
+               "a level with --etcd-level",
+               options.data_dir, found.status().message()));
   }
   if (!found.ok() || *options.level < *found) {
     logger->Warn(
@@ -207,10 +209,10 @@ Status CheckNotBeforeRestore(std::string_view metadata,
       engine::ReadCompaction(database, engine::meta::kScheduledCompact));
   if (compacted >= owner->restored_at) return Status::Ok();
   return DataLossError(
-      path + " is not the database of this log: the store was restored at " +
-      "revision " + std::to_string(owner->restored_at.value()) +
-      ", and the file is from before that. Put the right file back, or restore "
-      "a backup into a new directory");
+      Format("{} is not the database of this log: the store was restored at "
+             "revision {}, and the file is from before that. Put the right "
+             "file back, or restore a backup into a new directory",
+             path, owner->restored_at));
 }
 
 Status CheckLog(const NodeOptions& options, const NodeDeps& world,

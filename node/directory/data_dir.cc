@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "engine/backends/backend_dir.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/meta.h"
@@ -63,9 +64,9 @@ Status CatchUpDatabase(const NodeOptions& options, const NodeDeps& world,
   }
   if (dir->applied >= index) return Status::Ok();
   return DataLossError(
-      paths.database + " is at log entry " +
-      std::to_string(dir->applied.value()) + ", but the raft snapshot is at " +
-      std::to_string(index.value()) + ": the database is outdated or was lost");
+      Format("{} is at log entry {}, but the raft snapshot is at {}: the "
+             "database is outdated or was lost",
+             paths.database, dir->applied, index));
 }
 
 // The log is to be read from this raft snapshot on.
@@ -163,9 +164,10 @@ StatusOr<Flags> ReadFlags(const NodeOptions& options, const NodeDeps& world) {
                    FindLocalMember(flags.members, options.name,
                                    options.initial_advertise_peer_urls));
   if (flags.members.size() > 1 && world.transport == nullptr) {
-    return UnimplementedError("--initial-cluster names " +
-                              std::to_string(flags.members.size()) +
-                              " members, but no peer transport is configured");
+    return UnimplementedError(
+        Format("--initial-cluster names {} members, but no peer transport is "
+               "configured",
+               flags.members.size()));
   }
   std::vector<MemberId> ids;
   ids.reserve(flags.members.size());
@@ -180,8 +182,9 @@ Status CreateLog(const NodeOptions& options, const NodeDeps& world,
   ASSIGN_OR_RETURN(const auto there,
                    engine::FindBackend(world.env, paths.snap));
   if (there.has_value()) {
-    return DataLossError(engine::BackendPath(paths.snap, *there) +
-                         " exists, but there is no log in " + paths.wal);
+    return DataLossError(Format("{} exists, but there is no log in {}",
+                                engine::BackendPath(paths.snap, *there),
+                                paths.wal));
   }
   std::string metadata;
   if (options.join) {
@@ -236,11 +239,11 @@ Status OpenAtKnownSnapshot(const NodeOptions& options, const NodeDeps& world,
   if (!damaged.empty() &&
       (IsDamage(log.status()) || log.status().code() == Code::kNotFound)) {
     // Nothing was changed: the member can start once the file is repaired.
-    return DataLossError(damaged.front().error.message() +
-                         "; without it: " + log.status().message() +
-                         ". To rebuild the file from the database, move " +
-                         damaged.front().path +
-                         " out of its directory and try again");
+    return DataLossError(
+        Format("{}; without it: {}. To rebuild the file from the database, "
+               "move {} out of its directory and try again",
+               damaged.front().error.message(), log.status().message(),
+               damaged.front().path));
   }
   ASSIGN_OR_RETURN(dir->wal, std::move(log));
   return snapshot::SetAside(world.env, damaged, world.logger);
@@ -337,10 +340,10 @@ Status OpenAtTables(const NodeOptions& options, const NodeDeps& world,
   from_tables.accept = [&](const WalContent& log) -> Status {
     StatusOr<snapshot::RaftSnapshot> made = SnapshotOfTables(record, log, *dir);
     if (!made.ok()) {
-      return made.status().WithContext(paths.snap +
-                                       " has no .snap file for entry " +
-                                       std::to_string(record.index.value()) +
-                                       ", and the database cannot replace it");
+      return made.status().WithContext(
+          Format("{} has no .snap file for entry {}, and the database cannot "
+                 "replace it",
+                 paths.snap, record.index));
     }
     snapshot = *std::move(made);
     RETURN_IF_ERROR(StartAt(snapshot, dir));
@@ -402,9 +405,9 @@ Status OpenLog(const NodeOptions& options, const NodeDeps& world,
   } else if (empty) {
     ASSIGN_OR_RETURN(Flags flags, ReadFlags(options, world));
     if (flags.self.id != dir->member) {
-      return FailedPreconditionError(
-          paths.wal + " was created for member " + HexId(dir->member.value()) +
-          ", but the flags describe " + HexId(flags.self.id.value()));
+      return FailedPreconditionError(Format(
+          "{} was created for member {}, but the flags describe {}", paths.wal,
+          HexId(dir->member.value()), HexId(flags.self.id.value())));
     }
     dir->alone = flags.members.size() == 1;
     RETURN_IF_ERROR(WriteFirstLog(std::move(flags.members), dir));
@@ -475,10 +478,10 @@ Status CheckNotMemberFolder(Env* env, const NodeOptions& options) {
         env->Exists(engine::BackendPath(snap, BackendKind::kLevelDb)))) {
     return Status::Ok();
   }
-  return FailedPreconditionError(
-      options.data_dir +
-      " is the folder `member` of a data directory, and an empty store would "
-      "be created inside it; use the directory that contains `member`");
+  return FailedPreconditionError(Format(
+      "{} is the folder `member` of a data directory, and an empty store would "
+      "be created inside it; use the directory that contains `member`",
+      options.data_dir));
 }
 
 }  // namespace
@@ -513,9 +516,9 @@ Status CheckNotGroup(Env* env, const std::string& directory) {
   if (!env->Exists(JoinPath(directory, raft::layout::kIdentity)))
     return Status::Ok();
   return FailedPreconditionError(
-      directory +
-      " is the directory of a Raft group (strata/raft.h), and has no key-value "
-      "store; choose another directory");
+      Format("{} is the directory of a Raft group (strata/raft.h), and has no "
+             "key-value store; choose another directory",
+             directory));
 }
 
 Status CheckDirectoryKind(Env* env, const NodeOptions& options) {
@@ -526,10 +529,10 @@ Status CheckDirectoryKind(Env* env, const NodeOptions& options) {
     return Status::Ok();
   }
   return FailedPreconditionError(
-      options.data_dir +
-      " is the data directory of a standby. To use its data, start stratad "
-      "with --standby-of, and run `stratactl standby promote`; to discard it, "
-      "empty the directory");
+      Format("{} is the data directory of a standby. To use its data, start "
+             "stratad with --standby-of, and run `stratactl standby promote`; "
+             "to discard it, empty the directory",
+             options.data_dir));
 }
 
 StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
@@ -537,13 +540,13 @@ StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
   RETURN_IF_ERROR(CheckDirectoryKind(world.env, options));
   const DataPaths paths(options);
   if (world.env->Exists(paths.shared)) {
-    return FailedPreconditionError(
-        options.data_dir +
-        " is a copy of a replication log, and would diverge from it. Open it "
+    return FailedPreconditionError(Format(
+        "{} is a copy of a replication log, and would diverge from it. Open it "
         "with DbOptions::replication or DbOptions::read_only, or start stratad "
         "with --replication-url. To leave the log, save a snapshot of an "
         "instance (Db::Snapshot, `stratactl snapshot save`), and restore that "
-        "file with `stratautl snapshot restore`");
+        "file with `stratautl snapshot restore`",
+        options.data_dir));
   }
   const bool is_new = !Wal::Exists(world.env, paths.wal);
   if (is_new) RETURN_IF_ERROR(CreateLog(options, world, paths));

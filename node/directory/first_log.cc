@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/wire.h"
 #include "node/state/cluster.h"
 
@@ -72,8 +73,9 @@ StatusOr<std::vector<raft::Entry>> RemoveOthers(
   const auto here = membership.members.find(self);
   if (here == membership.members.end()) {
     return FailedPreconditionError(
-        "cannot force a new cluster: member " + HexId(self.value()) +
-        " is not in the cluster that its log describes");
+        Format("cannot force a new cluster: member {} is not in the cluster "
+               "that its log describes",
+               HexId(self.value())));
   }
   std::vector<raft::Entry> entries;
   // Promote `self` first: a cluster must always have a voter.

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 
 namespace strata::node {
@@ -24,8 +25,8 @@ Status AddPair(std::string_view pair,
   size_t equals = pair.find('=');
   if (equals == std::string_view::npos || equals == 0 ||
       equals + 1 == pair.size()) {
-    return InvalidArgumentError("initial-cluster: \"" + std::string(pair) +
-                                "\" is not NAME=URL");
+    return InvalidArgumentError(
+        Format("initial-cluster: \"{}\" is not NAME=URL", pair));
   }
   (*urls)[std::string(pair.substr(0, equals))].emplace_back(
       pair.substr(equals + 1));
@@ -68,8 +69,9 @@ StatusOr<std::vector<snapshot::MemberRecord>> ParseInitialCluster(
     member.peer_urls = std::move(peer_urls);
     for (const snapshot::MemberRecord& other : members) {
       if (other.id == member.id) {
-        return InvalidArgumentError("initial-cluster: members " + other.name +
-                                    " and " + name + " have the same URLs");
+        return InvalidArgumentError(
+            Format("initial-cluster: members {} and {} have the same URLs",
+                   other.name, name));
       }
     }
     members.push_back(std::move(member));
@@ -84,14 +86,14 @@ StatusOr<snapshot::MemberRecord> FindLocalMember(
   for (const snapshot::MemberRecord& member : members) {
     if (member.name != name) continue;
     if (member.peer_urls == advertise_peer_urls) return member;
-    return InvalidArgumentError("--initial-cluster has " + member.name + "=" +
-                                Join(member.peer_urls, ",") +
-                                " but --initial-advertise-peer-urls is " +
-                                Join(advertise_peer_urls, ","));
+    return InvalidArgumentError(Format(
+        "--initial-cluster has {}={} but --initial-advertise-peer-urls is {}",
+        member.name, Join(member.peer_urls, ","),
+        Join(advertise_peer_urls, ",")));
   }
-  return InvalidArgumentError("couldn't find local name \"" +
-                              std::string(name) +
-                              "\" in the initial cluster configuration");
+  return InvalidArgumentError(Format(
+      "couldn't find local name \"{}\" in the initial cluster configuration",
+      name));
 }
 
 }  // namespace strata::node

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/format.h"
 #include "node/directory/first_log.h"
 #include "node/limits/tenants/stored_limits.h"
 #include "node/state/command.h"
@@ -162,13 +163,12 @@ bool HasLaterCommits(const LogSummary& other, const LogSummary& own) {
 }
 
 std::string PointText(const LogSummary::Point& point) {
-  return "entry " + std::to_string(point.index.value()) + " of term " +
-         std::to_string(point.term.value());
+  return Format("entry {} of term {}", point.index, point.term);
 }
 
 StatusOr<LogSummary> ReadLogSummary(Env* env, const std::string& directory) {
   ASSIGN_OR_RETURN(const auto names, wal::ListSegments(env, directory));
-  if (names.empty()) return DataLossError(directory + " has no log");
+  if (names.empty()) return DataLossError(Format("{} has no log", directory));
   wal::WalReader reader({env, directory, wal::NewestRun(names)});
   RETURN_IF_ERROR(reader.OpenAll());
   LogSummarizer summarizer;
@@ -177,7 +177,7 @@ StatusOr<LogSummary> ReadLogSummary(Env* env, const std::string& directory) {
   if (!IsDamage(reader.status())) RETURN_IF_ERROR(reader.status());
   LogSummary summary = summarizer.Finish();
   if (summary.member != MemberId()) return summary;
-  return DataLossError(directory + " has no metadata record");
+  return DataLossError(Format("{} has no metadata record", directory));
 }
 
 }  // namespace strata::node

@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "base/format.h"
 #include "base/status.h"
 #include "strata/level.h"
 
@@ -17,15 +18,15 @@ inline StatusOr<Level> MemberLevel(Level cluster, std::optional<Level> wanted,
   const Level level = wanted.value_or(cluster);
   if (level < cluster) {
     return FailedPreconditionError(
-        "cluster cannot be downgraded: --etcd-level " + level.ToString() +
-        " is lower than its cluster version " + cluster.ClusterVersion());
+        Format("cluster cannot be downgraded: --etcd-level {} is lower than "
+               "its cluster version {}",
+               level.ToString(), cluster.ClusterVersion()));
   }
   if (!alone && level > cluster.Next()) {
-    return FailedPreconditionError(
-        "--etcd-level " + level.ToString() +
-        " is more than one release above the cluster version " +
-        cluster.ClusterVersion() + ": upgrade all members to " +
-        cluster.Next().ToString() + " first");
+    return FailedPreconditionError(Format(
+        "--etcd-level {} is more than one release above the cluster version "
+        "{}: upgrade all members to {} first",
+        level.ToString(), cluster.ClusterVersion(), cluster.Next().ToString()));
   }
   return level;
 }

@@ -1,5 +1,6 @@
 #include "node/directory/missing_segment.h"
 
+#include "base/format.h"
 #include "wal/reader.h"
 
 namespace strata::node {
@@ -27,9 +28,9 @@ Status ExplainMissingStart(const Status& status, Env* env,
 Status ExplainLateLog(const Status& status, const std::string& database,
                       LogIndex applied) {
   if (!BeginsTooLate(status)) return status;
-  return DataLossError(status.message() + "; " + database +
-                       " is at log entry " + std::to_string(applied.value()) +
-                       ", so it is outdated, or a segment was lost")
+  return DataLossError(Format("{}; {} is at log entry {}, so it is outdated, "
+                              "or a segment was lost",
+                              status.message(), database, applied))
       .WithReason(status.reason());
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/host/threads.h"
 #include "base/limits.h"
 #include "engine/backends/backend_dir.h"
@@ -93,10 +94,10 @@ Status MissingDatabaseError(Env* env, const DataPaths& paths,
   const bool is_used = has_snapshot || HasLaterTerm(env, paths.wal);
   // The writer may have created the database while the log was read.
   if (!is_used || env->Exists(paths.database)) {
-    return NotFoundError(paths.database + " does not exist");
+    return NotFoundError(Format("{} does not exist", paths.database));
   }
-  return DataLossError(paths.database +
-                       " is missing, but the store has been used");
+  return DataLossError(
+      Format("{} is missing, but the store has been used", paths.database));
 }
 
 Status CheckLayout(const ReadOnlyOptions& options) {
@@ -105,28 +106,28 @@ Status CheckLayout(const ReadOnlyOptions& options) {
   // Unlike FindBackend, reports a directory that may not be read.
   const auto names = options.env->List(paths.snap);
   if (!names.ok()) {
-    return names.status().WithContext(options.data_dir +
-                                      " is not a readable data directory");
+    return names.status().WithContext(
+        Format("{} is not a readable data directory", options.data_dir));
   }
   ASSIGN_OR_RETURN(const std::optional<BackendKind> kind,
                    engine::FindBackend(options.env, paths.snap));
   if (!kind) return MissingDatabaseError(options.env, paths, *names);
   if (*kind != BackendKind::kBtree) {
     return FailedPreconditionError(
-        options.data_dir +
-        " uses the leveldb backend, which cannot be opened read-only; convert "
-        "it with `stratautl db convert --to btree`");
+        Format("{} uses the leveldb backend, which cannot be opened read-only; "
+               "convert it with `stratautl db convert --to btree`",
+               options.data_dir));
   }
   if (Wal::Exists(options.env, paths.wal) || HasOnlyDatabase(options, paths))
     return Status::Ok();
   if (options.env->Exists(JoinPath(paths.wal, wal::kSyncedFile))) {
-    return DataLossError(paths.wal + " has lost all its segments")
+    return DataLossError(Format("{} has lost all its segments", paths.wal))
         .WithReason(Reason::kLogSegmentMissing);
   }
   return NotFoundError(
-      paths.wal +
-      " has no log; if the member uses --wal-dir, pass that flag to "
-      "stratautl, or create a symbolic link at this path");
+      Format("{} has no log; if the member uses --wal-dir, pass that flag to "
+             "stratautl, or create a symbolic link at this path",
+             paths.wal));
 }
 
 // The members at the database's last entry.
@@ -279,9 +280,9 @@ StatusOr<ReadOnlyStore::Files> ReadOnlyStore::ReadFiles(
   files.log = *std::move(log);
   if (files.log.end.has_writer && !knows_readers) {
     return FailedPreconditionError(
-        options.data_dir +
-        " is in use by etcd, which does not allow readers; stop it, or read "
-        "through its client port");
+        Format("{} is in use by etcd, which does not allow readers; stop it, "
+               "or read through its client port",
+               options.data_dir));
   }
   return files;
 }

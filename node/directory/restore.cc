@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/long_step.h"
 #include "base/text.h"
 #include "engine/backends/btree_backend.h"
@@ -88,14 +89,15 @@ Status CheckIsNew(Env* env, const RestoreOptions& options,
       return name != layout::kLostAndFound && name != layout::kRestoring;
     };
     if (!names.ok() || std::ranges::any_of(*names, is_data)) {
-      return FailedPreconditionError("data-dir " + Quoted(data_dir) +
-                                     " not empty or could not be read")
+      return FailedPreconditionError(
+                 Format("data-dir {} not empty or could not be read",
+                        Quoted(data_dir)))
           .WithReason(Reason::kDirectoryNotEmpty);
     }
   }
   if (!options.wal_dir.empty() && env->Exists(options.wal_dir)) {
-    return FailedPreconditionError("wal-dir " + Quoted(options.wal_dir) +
-                                   " exists");
+    return FailedPreconditionError(
+        Format("wal-dir {} exists", Quoted(options.wal_dir)));
   }
   return Status::Ok();
 }
@@ -164,8 +166,8 @@ Status CopyDatabase(Env* env, const RestoreOptions& options,
     RETURN_IF_ERROR(
         from->ReadAt(bytes, snapshot::kSha256Bytes, expected.data()));
     if (found != expected) {
-      return DataLossError("expected sha256 " + ByteList(expected) + ", got " +
-                           ByteList(found));
+      return DataLossError(Format("expected sha256 {}, got {}",
+                                  ByteList(expected), ByteList(found)));
     }
   }
   RETURN_IF_ERROR(writer->Finish());
@@ -191,7 +193,7 @@ Status MoveDatabase(Env* env, const std::string& from, const std::string& to) {
 Status CheckPages(engine::Backend* backend, const std::string& path) {
   Status first;
   RETURN_IF_ERROR(backend->Check([&](const std::string& fault) {
-    if (first.ok()) first = DataLossError(path + ": " + fault);
+    if (first.ok()) first = DataLossError(Format("{}: {}", path, fault));
   }));
   return first;
 }
@@ -231,8 +233,8 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
   }
   if (options.new_revision != Revision()) {
     if (options.new_revision <= newest) {
-      return InvalidArgumentError("the new revision must be above " +
-                                  std::to_string(newest.value()));
+      return InvalidArgumentError(
+          Format("the new revision must be above {}", newest));
     }
     newest = options.new_revision;
     RETURN_IF_ERROR(BumpRevision(backend.get(), newest, &batch));
@@ -320,7 +322,8 @@ Status SnapshotAtApplied(Env* env, const DataPaths& paths,
   const auto entry =
       std::ranges::find(dir->entries, dir->applied, &raft::Entry::index);
   if (entry == dir->entries.end()) {
-    return FailedPreconditionError(paths.wal + " lacks the last applied entry");
+    return FailedPreconditionError(
+        Format("{} lacks the last applied entry", paths.wal));
   }
   snapshot::RaftSnapshot snapshot{.index = entry->index, .term = entry->term};
   snapshot.conf_state.voters = {dir->member};
@@ -368,8 +371,9 @@ StatusOr<std::vector<std::string>> ClearAlarms(const engine::View& view,
     const bool known = alarm.ParseFromString(std::string(rows->key())) &&
                        etcdserverpb::AlarmType_IsValid(alarm.alarm());
     alarms.push_back(
-        (known ? etcdserverpb::AlarmType_Name(alarm.alarm()) : "UNKNOWN") +
-        " of member " + HexId(alarm.memberid()));
+        Format("{} of member {}",
+               known ? etcdserverpb::AlarmType_Name(alarm.alarm()) : "UNKNOWN",
+               HexId(alarm.memberid())));
     batch->Erase(engine::Table::kAlarm, rows->key());
   }
   RETURN_IF_ERROR(rows->status());
@@ -444,8 +448,8 @@ StatusOr<std::unique_ptr<Staging>> BeginRestore(Env* env,
   ASSIGN_OR_RETURN(const RestoredMember checked,
                    CheckRestoreOptions(env, options));
   if (!options.snapshot.empty() && !env->Exists(options.snapshot)) {
-    return NotFoundError("open " + options.snapshot +
-                         ": no such file or directory");
+    return NotFoundError(
+        Format("open {}: no such file or directory", options.snapshot));
   }
   return Staging::Begin(env, checked.data_dir, options.wal_dir);
 }

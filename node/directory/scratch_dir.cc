@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 
 namespace strata::node {
 namespace {
@@ -30,13 +31,14 @@ StatusOr<std::unique_ptr<ScratchDir>> ScratchDir::At(Env* env,
   ASSIGN_OR_RETURN(const std::vector<std::string> names, env->List(path));
   if (!names.empty() && std::ranges::count(names, kLockName) == 0) {
     return FailedPreconditionError(
-        path + " is needed for temporary files, but has others; move it away");
+        Format("{} is needed for temporary files, but has others; move it away",
+               path));
   }
   ASSIGN_OR_RETURN(std::unique_ptr<File> lock,
                    env->Open(JoinPath(path, kLockName), OpenMode::kCreate));
   if (const Status locked = lock->Lock(); !locked.ok()) {
-    return FailedPreconditionError("another restore is using " + path + ": " +
-                                   locked.message());
+    return FailedPreconditionError(
+        Format("another restore is using {}: {}", path, locked.message()));
   }
   RETURN_IF_ERROR(RemoveContent(env, path));  // makes the lock file durable
   return std::unique_ptr<ScratchDir>(

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "node/state/removed.h"
 
@@ -23,9 +24,10 @@ StartPlan WaitBecause(Cause cause, std::string why) {
 
 // --recovery-discard-later-commits overrides it.
 StartPlan RefuseRecovery(Cause cause, const std::string& why) {
-  return {Action::kWait, cause,
-          Status(Code::kFailedPrecondition, "refusing to recover: " + why,
-                 Reason::kLaterCommits)};
+  return {
+      Action::kWait, cause,
+      Status(Code::kFailedPrecondition, Format("refusing to recover: {}", why),
+             Reason::kLaterCommits)};
 }
 
 bool HasOtherLineage(const Peer& peer, const StartFacts::Disk& own) {
@@ -56,10 +58,10 @@ StartPlan OtherLineagePlan(const StartFacts& facts, const Peer& peer,
                            const std::string& advice) {
   return RefuseRecovery(
       Cause::kOtherLineage,
-      "the logs of different lineages cannot be compared. Member " +
-          facts.flags.name + " has " + facts.disk.data->Text() +
-          ", and member " + peer.name + " has " + peer.data->Text() + ". " +
-          advice);
+      Format("the logs of different lineages cannot be compared. Member {} has "
+             "{}, and member {} has {}. {}",
+             facts.flags.name, facts.disk.data->Text(), peer.name,
+             peer.data->Text(), advice));
 }
 
 // The peer with the latest log, of those that have commits that `own` lacks.
@@ -89,9 +91,10 @@ std::string PeersWithoutLog(const std::vector<Peer>& peers, bool only_silent) {
 StartPlan PlanForcing(const StartFacts& facts) {
   const std::vector<Peer>& peers = *facts.peers;
   if (!facts.disk.damage.empty()) {
-    return {Action::kRefuse, Cause::kNamedIsDamaged,
-            FailedPreconditionError("--recover-from names a damaged member (" +
-                                    facts.disk.damage + ")")};
+    return {
+        Action::kRefuse, Cause::kNamedIsDamaged,
+        FailedPreconditionError(Format(
+            "--recover-from names a damaged member ({})", facts.disk.damage))};
   }
   const Peer* const later = PeerWithLaterCommits(peers, facts.disk);
   const Peer* const other = PeerWithOtherData(facts);
@@ -99,12 +102,10 @@ StartPlan PlanForcing(const StartFacts& facts) {
     if (later != nullptr) {
       return RefuseRecovery(
           Cause::kLaterCommits,
-          "member " + later->name + " has later writes than " +
-              facts.flags.name + ": its log ends at " +
-              PointText(later->log->last) + ", and this one at " +
-              PointText(facts.disk.log->last) +
-              ". Start all members with --recover-from " + later->name +
-              kDiscardAdvice);
+          Format("member {} has later writes than {}: its log ends at {}, and "
+                 "this one at {}. Start all members with --recover-from {}{}",
+                 later->name, facts.flags.name, PointText(later->log->last),
+                 PointText(facts.disk.log->last), later->name, kDiscardAdvice));
     }
     if (other != nullptr) {
       return OtherLineagePlan(
@@ -117,31 +118,31 @@ StartPlan PlanForcing(const StartFacts& facts) {
         old != peers.end()) {
       return RefuseRecovery(
           Cause::kUnknownLog,
-          "member " + old->name +
-              " runs etcd or Strata 1.0, and may have later writes. Start it "
-              "with this release, so that the logs are compared" +
-              kDiscardAdvice);
+          Format(
+              "member {} runs etcd or Strata 1.0, and may have later writes. "
+              "Start it with this release, so that the logs are compared{}",
+              old->name, kDiscardAdvice));
     }
     const std::string silent = PeersWithoutLog(peers, /*only_silent=*/true);
     if (!silent.empty() && !facts.peers_had_time) {
       return WaitBecause(Cause::kSilentPeers,
-                         "--recover-from: " + silent +
-                             " may have later writes; waiting briefly to "
-                             "compare the logs");
+                         Format("--recover-from: {} may have later writes; "
+                                "waiting briefly to compare the logs",
+                                silent));
     }
   }
   StartPlan plan{Action::kForce, Cause::kRecovery};
   const std::string unknown = PeersWithoutLog(peers, /*only_silent=*/false);
   if (later != nullptr) {
-    plan.status = FailedPreconditionError(
-        "the recovery discards the later writes of member " + later->name);
+    plan.status = FailedPreconditionError(Format(
+        "the recovery discards the later writes of member {}", later->name));
   } else if (other != nullptr) {
-    plan.status =
-        FailedPreconditionError("the recovery gives up the data of member " +
-                                other->name + ", " + other->data->Text());
+    plan.status = FailedPreconditionError(
+        Format("the recovery gives up the data of member {}, {}", other->name,
+               other->data->Text()));
   } else if (!unknown.empty()) {
     plan.status = FailedPreconditionError(
-        "the recovery loses any writes that reached only " + unknown);
+        Format("the recovery loses any writes that reached only {}", unknown));
   }
   return plan;
 }
@@ -172,14 +173,14 @@ StartPlan PlanYielding(const StartFacts& facts) {
     if (!HasLaterCommits(*facts.disk.log, *peer.moved_log)) continue;
     return RefuseRecovery(
         Cause::kLaterCommits,
-        "member " + facts.flags.name + " has later writes than " + peer.name +
-            " had when it recovered the cluster: its log ends at " +
-            PointText(facts.disk.log->last) + ", and that one ended at " +
-            PointText(peer.moved_log->last) +
-            ". Start all members with --recover-from " + facts.flags.name +
-            ", a new --recovery-id and --recovery-discard-later-commits, which "
-            "loses the writes since that recovery. Or give this member's "
-            "writes up, by starting it with only that last flag added");
+        Format("member {} has later writes than {} had when it recovered the "
+               "cluster: its log ends at {}, and that one ended at {}. Start "
+               "all members with --recover-from {}, a new --recovery-id and "
+               "--recovery-discard-later-commits, which loses the writes since "
+               "that recovery. Or give this member's writes up, by starting it "
+               "with only that last flag added",
+               facts.flags.name, peer.name, PointText(facts.disk.log->last),
+               PointText(peer.moved_log->last), facts.flags.name));
   }
   return {Action::kJoin, Cause::kSuperseded};
 }
@@ -195,10 +196,11 @@ std::optional<StartPlan> PlanRecovery(const StartFacts& facts) {
     if (log && peer.cluster != log->cluster) {
       return WaitBecause(
           Cause::kOtherCluster,
-          "--recover-from: peer " + peer.name + " belongs to cluster " +
-              HexId(peer.cluster.value()) + ", but this directory to " +
-              HexId(log->cluster.value()) +
-              "; correct --initial-cluster, or empty the wrong directory");
+          Format("--recover-from: peer {} belongs to cluster {}, but this "
+                 "directory to {}; correct --initial-cluster, or empty the "
+                 "wrong directory",
+                 peer.name, HexId(peer.cluster.value()),
+                 HexId(log->cluster.value())));
     }
     if (peer.leads && peer.used_recovery_id && !peer.has_this_member) {
       return PlanYielding(facts);
@@ -208,11 +210,12 @@ std::optional<StartPlan> PlanRecovery(const StartFacts& facts) {
   }
   if (needless) return std::nullopt;
   if (facts.flags.recover_from != facts.flags.name) {
-    return WaitBecause(Cause::kNotNamed,
-                       "--recover-from: member " + facts.flags.recover_from +
-                           " has not recovered the cluster yet; start it on "
-                           "its data, with the same --recovery-id, or see its "
-                           "log");
+    return WaitBecause(
+        Cause::kNotNamed,
+        Format(
+            "--recover-from: member {} has not recovered the cluster yet; "
+            "start it on its data, with the same --recovery-id, or see its log",
+            facts.flags.recover_from));
   }
   if (!electing) return PlanForcing(facts);
   return WaitBecause(
@@ -224,10 +227,10 @@ std::optional<StartPlan> PlanRecovery(const StartFacts& facts) {
 // The warning for a member that ignores its --restore-* flags, if it has any.
 Status NotRestoring(const StartFacts::Flags& flags, const std::string& why) {
   if (!flags.restore_flags) return Status::Ok();
-  return FailedPreconditionError(
-      "not restoring, because " + why +
-      ". The --restore-* flags act only when all members of a new cluster are "
-      "empty; remove them once it is restored");
+  return FailedPreconditionError(Format(
+      "not restoring, because {}. The --restore-* flags act only when all "
+      "members of a new cluster are empty; remove them once it is restored",
+      why));
 }
 
 StartPlan PlanWithLog(const StartFacts& facts) {
@@ -266,10 +269,11 @@ StartPlan StopBecause(const StartFacts& facts, Cause cause, Status why) {
 // Only one member restores, so members never have to agree on a point.
 StartPlan PlanRestoring(const StartFacts::Flags& flags, Cause cause) {
   if (flags.restorer == flags.name) return {Action::kRestore, cause};
-  return WaitBecause(Cause::kNotRestorer,
-                     "member " + flags.restorer +
-                         " has yet to restore the cluster, and needs the same "
-                         "flags and backup for that; see its log");
+  return WaitBecause(
+      Cause::kNotRestorer,
+      Format("member {} has yet to restore the cluster, and needs the same "
+             "flags and backup for that; see its log",
+             flags.restorer));
 }
 
 // For a new cluster whose archive has data, and is not what the flags name.
@@ -284,34 +288,33 @@ StartPlan PlanWithArchivedData(const StartFacts& facts) {
     return StopBecause(
         facts, Cause::kRestoreFlagsOutdated,
         Status(Code::kAlreadyExists,
-               "the --restore-* flags may be outdated: the archive " +
-                   flags.archive +
-                   " may have later data. To restore its latest state, replace "
-                   "them with --archive-bootstrap=restore. To restore what "
-                   "they name, set --archive-bootstrap=ignore"));
+               Format("the --restore-* flags may be outdated: the archive {} "
+                      "may have later data. To restore its latest state, "
+                      "replace them with --archive-bootstrap=restore. To "
+                      "restore what they name, set --archive-bootstrap=ignore",
+                      flags.archive)));
   }
   return StopBecause(
       facts, Cause::kArchiveHasData,
       Status(Code::kAlreadyExists,
-             "refusing to found an empty cluster: the archive " +
-                 flags.archive +
-                 " has data. To restore it, set --archive-bootstrap=restore "
-                 "(in a program: restore_from_archive), or stop the members, "
-                 "empty their directories and run `stratautl archive restore " +
-                 flags.archive +
-                 "` (docs/recovery.md). To start without that data, "
-                 "use another archive, or set --archive-bootstrap=ignore "
-                 "(ignore_archived_data)"));
+             Format("refusing to found an empty cluster: the archive {} has "
+                    "data. To restore it, set --archive-bootstrap=restore (in "
+                    "a program: restore_from_archive), or stop the members, "
+                    "empty their directories and run `stratautl archive "
+                    "restore {}` (docs/recovery.md). To start without that "
+                    "data, use another archive, or set "
+                    "--archive-bootstrap=ignore (ignore_archived_data)",
+                    flags.archive, flags.archive)));
 }
 
 StartPlan PlanWithUnreadableArchive(const StartFacts& facts) {
   return StopBecause(
       facts, Cause::kArchiveUnreadable,
-      UnavailableError(
-          "cannot tell whether the archive has data to restore: " +
-          facts.archive->error.message() +
-          ". Make it readable, or start empty with --archive-bootstrap=ignore "
-          "(in a program: ignore_archived_data)"));
+      UnavailableError(Format(
+          "cannot tell whether the archive has data to restore: {}. Make it "
+          "readable, or start empty with --archive-bootstrap=ignore (in a "
+          "program: ignore_archived_data)",
+          facts.archive->error.message())));
 }
 
 // For a member of a cluster that has no data yet.
@@ -336,18 +339,18 @@ StartPlan PlanFirstData(const StartFacts& facts) {
   if (!facts.restoring_peers.empty()) {
     return WaitBecause(
         Cause::kPeerRestores,
-        "not founding an empty cluster while " +
-            Join(facts.restoring_peers, ",") +
-            " may have a backup to restore. If this lasts, give all members "
-            "the same --restore-* and --archive-* flags");
+        Format("not founding an empty cluster while {} may have a backup to "
+               "restore. If this lasts, give all members the same --restore-* "
+               "and --archive-* flags",
+               Join(facts.restoring_peers, ",")));
   }
   if (flags.recover_from.empty()) return {Action::kFound, Cause::kNoBackup};
   return StopBecause(
       facts, Cause::kNothingToRecover,
       UnavailableError(
-          "--recover-from is set, but all members are empty; give " +
-          flags.recover_from +
-          " its data, or remove the flag to found an empty cluster"));
+          Format("--recover-from is set, but all members are empty; give {} "
+                 "its data, or remove the flag to found an empty cluster",
+                 flags.recover_from)));
 }
 
 }  // namespace

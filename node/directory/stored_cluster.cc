@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "engine/meta.h"
 #include "node/state/cluster.h"
@@ -15,8 +16,8 @@ namespace {
 StatusOr<MemberId> ParseId(const std::string& hex) {
   if (hex.empty()) return MemberId();
   if (const auto id = ParseHex16(hex)) return MemberId(*id);
-  return DataLossError("the members table has an invalid key " +
-                       Printable(hex));
+  return DataLossError(
+      Format("the members table has an invalid key {}", Printable(hex)));
 }
 
 }  // namespace
@@ -35,8 +36,7 @@ StatusOr<uint64_t> MetaNumber(const engine::View& view, std::string_view key) {
   ASSIGN_OR_RETURN(const auto value, view.Get(engine::Table::kMeta, key));
   if (!value.has_value()) return uint64_t{0};
   if (value->size() == sizeof(uint64_t)) return LoadBig64(value->data());
-  return DataLossError("meta: " + std::string(key) + " has " +
-                       std::to_string(value->size()) + " bytes");
+  return DataLossError(Format("meta: {} has {} bytes", key, value->size()));
 }
 
 StatusOr<LogIndex> StoredAppliedIndex(const engine::View& view) {
@@ -104,14 +104,14 @@ Status CheckMembersMatch(const snapshot::Membership& membership,
   for (const auto& [id, member] : membership.members) {
     const bool votes = std::ranges::count(conf_state.voters, id) > 0;
     if (counted.erase(id) == 0 || (votes && member.is_learner)) {
-      return DataLossError(
-          "the members table and raft's configuration disagree on member " +
-          HexId(id.value()));
+      return DataLossError(Format(
+          "the members table and raft's configuration disagree on member {}",
+          HexId(id.value())));
     }
   }
   if (counted.empty()) return Status::Ok();
-  return DataLossError("the members table lacks member " +
-                       HexId(counted.begin()->value()));
+  return DataLossError(Format("the members table lacks member {}",
+                              HexId(counted.begin()->value())));
 }
 
 }  // namespace strata::node

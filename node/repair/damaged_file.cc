@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "engine/btree/page/checksum.h"
 #include "node/repair/findings.h"
 
@@ -173,9 +174,9 @@ Status DamagedFile::Load() {
   for (const btree::Meta& meta : metas_.metas) {
     if (meta.version != btree::kVersion && !meta.compressed() &&
         meta.checksum == btree::MetaChecksum(meta)) {
-      return FailedPreconditionError(path_ +
-                                     " has a newer format; repair it with the "
-                                     "release that wrote it")
+      return FailedPreconditionError(Format("{} has a newer format; repair it "
+                                            "with the release that wrote it",
+                                            path_))
           .WithReason(Reason::kUnsupportedFormat);
     }
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "node/repair/findings.h"
 #include "wal/salvage.h"
 #include "wal/synced_file.h"
@@ -25,7 +26,7 @@ StatusOr<DamagedLog> DamagedLog::Open(const std::string& directory,
     }
   }
   if (names.empty()) {
-    log.faults_.push_back(directory + ": there is no log");
+    log.faults_.push_back(Format("{}: there is no log", directory));
     return log;
   }
   ASSIGN_OR_RETURN(

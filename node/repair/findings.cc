@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 
 namespace strata::node::repair {
 
@@ -97,8 +98,8 @@ void Findings::DoubtDeadline(std::string_view key, Revision revision) {
 
 void Findings::LoseUnknownBucket(const std::string& name) {
   report_.incomplete_tables.push_back(Printable(name));
-  Warn("this release does not know the bucket " + Printable(name) +
-       ", and has left it out");
+  Warn(Format("this release does not know the bucket {}, and has left it out",
+              Printable(name)));
 }
 
 void Findings::Warn(std::string warning) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "engine/history/check.h"
 #include "engine/meta.h"
 #include "engine/store/restore.h"
@@ -237,10 +238,10 @@ class KeptRepair {
     }
     findings_.LoseKeptHistory();
     findings_.Warn(
-        "kept history has a gap up to revision " +
-        std::to_string(saved.value()) +
-        ": gets and the histories of single keys still find its intact "
-        "versions. Repeat any purge that had not finished");
+        Format("kept history has a gap up to revision {}: gets and the "
+               "histories of single keys still find its intact versions. "
+               "Repeat any purge that had not finished",
+               saved));
     return Status::Ok();
   }
 
@@ -325,11 +326,10 @@ class KeptRepair {
       keep::AddLoss({keys, floor, {floor + 1}, {progress->saved}},
                     &progress->losses);
       findings_.LoseKeptHistory();
-      findings_.Warn("the kept history of the prefix \"" +
-                     Printable(policy.RuleOf(keys.begin).rule.prefix) +
-                     "\" has a gap up to revision " +
-                     std::to_string(progress->saved.value()) +
-                     ", and may lack more versions than are listed");
+      findings_.Warn(Format(
+          "the kept history of the prefix \"{}\" has a gap up to revision {}, "
+          "and may lack more versions than are listed",
+          Printable(policy.RuleOf(keys.begin).rule.prefix), progress->saved));
     }
   }
 

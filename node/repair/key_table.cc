@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "engine/history/keep_requests.h"
 #include "engine/index/time_table.h"
 #include "engine/meta.h"
@@ -84,8 +85,8 @@ class KeyCopier {
     // The replay adds revisions, which must not overflow.
     if (keys_.reached > Revision(INT64_MAX - INT32_MAX)) {
       return DataLossError(
-          attempt_->paths.database + " has the impossible revision " +
-          std::to_string(keys_.reached.value()) + "; restore a backup");
+          Format("{} has the impossible revision {}; restore a backup",
+                 attempt_->paths.database, keys_.reached));
     }
     RETURN_IF_ERROR(ChoosePlace());
     RETURN_IF_ERROR(EndAtPlace());

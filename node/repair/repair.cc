@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "engine/backends/backend_dir.h"
 #include "engine/backends/forwarding_backend.h"
 #include "engine/btree/zstd/catalog.h"
@@ -37,10 +38,10 @@ constexpr size_t kStatesTried = 8;
 
 Status RejoinInstead(const std::string& advice) {
   return FailedPreconditionError(
-      advice +
-      ". That loses nothing. Only if they are lost too, repeat the repair with "
-      "--quorum-lost "
-      "(quorum_lost in the library), which creates a new cluster of one");
+      Format("{}. That loses nothing. Only if they are lost too, repeat the "
+             "repair with --quorum-lost (quorum_lost in the library), which "
+             "creates a new cluster of one",
+             advice));
 }
 
 bool IsFile(Env* env, const std::string& path) {
@@ -67,11 +68,11 @@ class Repair {
     ASSIGN_OR_RETURN(identity_, Identity::Read(env_, paths_.snap, *file_,
                                                states_[0], *log_));
     if (identity_.has_other_voters && !is_file_ && !options_.quorum_lost) {
-      return RejoinInstead(damaged_ +
-                           " belongs to a member of a cluster. While the other "
-                           "members have a quorum, let it rejoin them: "
-                           "start it with --auto-rejoin, or remove it, add it "
-                           "again and start it with an empty directory");
+      return RejoinInstead(Format(
+          "{} belongs to a member of a cluster. While the other members have a "
+          "quorum, let it rejoin them: start it with --auto-rejoin, or remove "
+          "it, add it again and start it with an empty directory",
+          damaged_));
     }
     RestoreOptions member = NewMember(directory);
     ASSIGN_OR_RETURN(staging_, BeginRestore(env_, member));
@@ -85,12 +86,12 @@ class Repair {
     RETURN_IF_ERROR(CheckResult(directory));
     RETURN_IF_ERROR(staging_->Install());
     for (const std::string& alarm : made.cleared_alarms)
-      report.warnings.push_back("cleared the alarm " + alarm);
+      report.warnings.push_back(Format("cleared the alarm {}", alarm));
     if (!log_->torn_end().empty()) {
       report.warnings.push_back(
-          "discarded the log's last " + log_->torn_end() +
-          ". After a crash, that write was never acknowledged; but if the file "
-          "was cut, writes are lost");
+          Format("discarded the log's last {}. After a crash, that write was "
+                 "never acknowledged; but if the file was cut, writes are lost",
+                 log_->torn_end()));
     }
     for (const auto* faults :
          {&std::as_const(states_[0].faults), &log_->faults()}) {
@@ -125,43 +126,48 @@ class Repair {
     }
     if ((directory + "/")
             .starts_with(layout::WithoutLastSlashes(damaged_) + "/")) {
-      return InvalidArgumentError("a repair does not change " + damaged_ +
-                                  "; name a new directory outside it");
+      return InvalidArgumentError(
+          Format("a repair does not change {}; name a new directory outside it",
+                 damaged_));
     }
     if (!is_file_) {
       RETURN_IF_ERROR(
           env_->List(paths_.member)
               .status()
-              .WithContext(damaged_ + " is not a readable data directory"));
+              .WithContext(
+                  Format("{} is not a readable data directory", damaged_)));
     } else if (!options_.wal_dir.empty() ||
                (("/" + damaged_).ends_with("/db") &&
                 Wal::Exists(env_, DirName(damaged_) + "/../wal"))) {
       return InvalidArgumentError(
-          damaged_ +
-          " is only one file of a store; name its data directory, so that the "
-          "log and the index are used too");
+          Format("{} is only one file of a store; name its data directory, so "
+                 "that the log and the index are used too",
+                 damaged_));
     }
     if (!options_.wal_dir.empty())
       RETURN_IF_ERROR(env_->List(paths_.wal).status());
     if (env_->Exists(engine::BackendPath(paths_.snap, BackendKind::kLevelDb))) {
       return FailedPreconditionError(
-          damaged_ +
-          " uses the LevelDB backend; run `stratautl db convert --to btree` on "
-          "a copy, and repair that");
+          Format("{} uses the LevelDB backend; run `stratautl db convert --to "
+                 "btree` on a copy, and repair that",
+                 damaged_));
     }
     if (!env_->Exists(paths_.database) && !Wal::Exists(env_, paths_.wal)) {
-      return NotFoundError(damaged_ + " has neither a database nor a log");
+      return NotFoundError(
+          Format("{} has neither a database nor a log", damaged_));
     }
     if (env_->Exists(paths_.shared) && !options_.quorum_lost) {
-      return RejoinInstead(damaged_ +
-                           " is only a copy of a replication log's tables. "
-                           "Start the instance with an empty directory");
+      return RejoinInstead(
+          Format("{} is only a copy of a replication log's tables. Start the "
+                 "instance with an empty directory",
+                 damaged_));
     }
     if (CheckRestoreOptions(env_, NewMember(directory)).status().reason() ==
         Reason::kDirectoryNotEmpty) {
-      return Status(Code::kAlreadyExists,
-                    directory + " is not an empty directory; name a new one",
-                    Reason::kDirectoryNotEmpty);
+      return Status(
+          Code::kAlreadyExists,
+          Format("{} is not an empty directory; name a new one", directory),
+          Reason::kDirectoryNotEmpty);
     }
     return Status::Ok();
   }
@@ -190,12 +196,12 @@ class Repair {
       RETURN_IF_ERROR(checker.Run(count).status());
     }
     if (fault.ok()) return Status::Ok();
-    return InternalError(
-        "the repaired store fails its own check (" + fault.message() +
-        "), so it was not written to " + directory + ". Keep " + damaged_ +
-        ", which is unchanged, and repeat the repair to another disk. If that "
-        "fails too, report this message as a bug, and restore a backup or read "
-        "the intact records with `stratautl db dump`");
+    return InternalError(Format(
+        "the repaired store fails its own check ({}), so it was not written to "
+        "{}. Keep {}, which is unchanged, and repeat the repair to another "
+        "disk. If that fails too, report this message as a bug, and restore a "
+        "backup or read the intact records with `stratautl db dump`",
+        fault.message(), directory, damaged_));
   }
 
   // If the user has named a single file instead of a directory, it is treated
@@ -205,9 +211,10 @@ class Repair {
     if (states_[0].newest()) {
       log_->EndAt(states_[0].applied);
     } else if (found_.key_leaves.empty() && found_.roots.empty()) {
-      return InvalidArgumentError(damaged_ +
-                                  " has no page of a database; if it is "
-                                  "compressed or encrypted, unpack it first");
+      return InvalidArgumentError(
+          Format("{} has no page of a database; if it is compressed or "
+                 "encrypted, unpack it first",
+                 damaged_));
     }
     return Status::Ok();
   }
@@ -259,10 +266,10 @@ class Repair {
       return Status::Ok();
     }
     return FailedPreconditionError(
-        paths_.database +
-        " is not the database of this log, but from before the restore that "
-        "began it, so a repair would mix two stores. Put the right file back, "
-        "or restore a backup");
+        Format("{} is not the database of this log, but from before the "
+               "restore that began it, so a repair would mix two stores. Put "
+               "the right file back, or restore a backup",
+               paths_.database));
   }
 
   // Collects the file's usable states (committed versions) in states_, and
@@ -274,8 +281,8 @@ class Repair {
     std::vector<btree::PageId> named;
     for (int slot = 0; slot < 2; ++slot) {
       if (!metas.faults[slot].empty()) {
-        faults_.push_back(paths_.database + ": meta " + std::to_string(slot) +
-                          ": " + metas.faults[slot]);
+        faults_.push_back(Format("{}: meta {}: {}", paths_.database, slot,
+                                 metas.faults[slot]));
         continue;
       }
       const bool newest =

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/format.h"
 #include "base/limits.h"
 #include "engine/history/coding.h"
 #include "engine/store/lease_table.h"
@@ -80,10 +81,10 @@ class LogReplay {
     if (read_unconfirmed_) DoubtResultsAfter(confirmed_);
     if (!keys_.is_proved && last > keys_.reached) {
       findings_.DoubtRevisions(keys_.reached + 1, last);
-      findings_.Warn("the history after revision " +
-                     std::to_string(keys_.reached.value()) +
-                     " may repeat earlier writes, because nothing shows which "
-                     "of the log's writes the database had");
+      findings_.Warn(Format(
+          "the history after revision {} may repeat earlier writes, because "
+          "nothing shows which of the log's writes the database had",
+          keys_.reached));
     }
     return last >= keys_.reached;
   }
@@ -311,9 +312,9 @@ class LogReplay {
       diverged_ |= store_->revision() < keys_.reached;
       findings_.DoubtAfter(store_->revision());
       findings_.Warn(
-          "writes after revision " +
-          std::to_string(first_loss_.value_or(store_->revision()).value()) +
-          " may be lost; repeat any purge or change of a rule since then");
+          Format("writes after revision {} may be lost; repeat any purge or "
+                 "change of a rule since then",
+                 first_loss_.value_or(store_->revision())));
       if (!first_loss_) first_loss_ = store_->revision();
     }
     if (last <= tables_at_) return;

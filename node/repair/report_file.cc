@@ -4,6 +4,7 @@
 
 #include "base/base64.h"
 #include "base/env.h"
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/text.h"
 #include "node/common/layout.h"
@@ -70,7 +71,8 @@ void SaveReport(Env* env, const std::string& directory, RepairReport* report) {
   const Status saved = WriteFileAtomically(
       env, JoinPath(directory, layout::kRepairReport), text + "\n");
   if (!saved.ok())
-    report->warnings.push_back("this report is not saved: " + saved.message());
+    report->warnings.push_back(
+        Format("this report is not saved: {}", saved.message()));
 }
 
 }  // namespace strata::node::repair

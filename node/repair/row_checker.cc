@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 
 namespace strata::node::repair {
 
@@ -16,9 +17,8 @@ std::optional<std::string> FaultOfChange(engine::ChangeId id, bool tombstone,
   if (!kv.ok()) return "the value is not a valid KeyValue";
   if (tombstone) return std::nullopt;
   if (kv->mod_revision != id.main) {
-    return "the value has revision " +
-           std::to_string(kv->mod_revision.value()) + ", but the key has " +
-           std::to_string(id.main.value());
+    return Format("the value has revision {}, but the key has {}",
+                  kv->mod_revision, id.main);
   }
   if (kv->create_revision > kv->mod_revision ||
       kv->create_revision < Revision(1) || kv->version < 1) {
@@ -98,11 +98,11 @@ void RowChecker::CheckChange(engine::btree::PageId page, int element,
     revision_ = std::max(revision_, id.main);
     fault = FaultOfChange(id, tombstone, row);
   } else {
-    fault = "key " + Printable(key) + " is not a revision";
+    fault = Format("key {} is not a revision", Printable(key));
   }
   if (!fault) return;
-  AddFault(tree_.source.Damaged(
-      page, "element " + std::to_string(element) + ": " + *fault));
+  AddFault(
+      tree_.source.Damaged(page, Format("element {}: {}", element, *fault)));
 }
 
 }  // namespace strata::node::repair

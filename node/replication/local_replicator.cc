@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/host/reply.h"
 #include "base/limits.h"
 #include "base/loop/run_and_wait.h"
@@ -202,8 +203,9 @@ Status LocalReplicator::WriteAppended(size_t requests, bool sync) {
     if (IsShortage(synced)) return synced;
     logger_->Warn("rejected writes: the WAL disk is full",
                   {{"error", synced}, {"requests", requests}});
-    return ResourceExhaustedError("etcdserver: no space left for the log: " +
-                                  synced.message())
+    return ResourceExhaustedError(
+               Format("etcdserver: no space left for the log: {}",
+                      synced.message()))
         .WithReason(Reason::kDiskFull);
   }
   failed_ = synced;

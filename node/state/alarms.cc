@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "node/common/errors.h"
 #include "node/state/quota.h"
 #include "strata/level.h"
@@ -55,8 +56,8 @@ Status Alarms::Restore(const engine::Store& store) {
   for (const auto& [key, value] : records) {
     etcdserverpb::AlarmMember message;
     if (!message.ParseFromString(key)) {
-      return DataLossError("the alarm table has an invalid key: " +
-                           Printable(key));
+      return DataLossError(
+          Format("the alarm table has an invalid key: {}", Printable(key)));
     }
     raised_.insert({MemberId(message.memberid()), message.alarm()});
   }

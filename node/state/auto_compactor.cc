@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "engine/errors.h"
 
 namespace strata::node {
@@ -68,7 +69,7 @@ void AutoCompactor::Compact(Revision revision) {
   if (!store_.leads()) return;
   const std::string what = keep_.revisions > 0 ? "auto revision compaction"
                                                : "auto periodic compaction";
-  logger_->Info("starting " + what, {{"revision", revision.value()}});
+  logger_->Info(Format("starting {}", what), {{"revision", revision.value()}});
   store_.compact(revision, [this, revision, what](const Status& status) {
     // The next leader repeats a compaction that an election has interrupted.
     if (!status.ok() &&
@@ -76,13 +77,14 @@ void AutoCompactor::Compact(Revision revision) {
       return;
     }
     if (!status.ok() && status.reason() != Reason::kCompacted) {
-      logger_->Warn("failed " + what + "; trying again",
+      logger_->Warn(Format("failed {}; trying again", what),
                     {{"revision", revision.value()}, {"error", status}});
       return;
     }
     next_compaction_ = loop_->Now() + std::min(keep_.period, kLongestInterval);
     last_ = revision;
-    logger_->Info("completed " + what, {{"revision", revision.value()}});
+    logger_->Info(Format("completed {}", what),
+                  {{"revision", revision.value()}});
   });
 }
 

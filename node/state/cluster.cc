@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "engine/meta.h"
 #include "node/common/errors.h"
 #include "node/state/new_voter.h"
@@ -36,7 +37,8 @@ bool IsVersion(std::string_view text) {
 
 Status CheckVersion(const std::string& version) {
   if (IsVersion(version)) return Status::Ok();
-  return InvalidArgumentError("invalid version: " + Printable(version));
+  return InvalidArgumentError(
+      Format("invalid version: {}", Printable(version)));
 }
 
 // Members of a cluster at this version propose v2 requests.
@@ -129,8 +131,8 @@ Status Cluster::ApplyV2(const etcdserverpb::Request& request,
   const auto attributes = snapshot::DecodeMemberJson(put.value);
   // This is not corruption: the proposer sent invalid attributes.
   if (!attributes.ok()) {
-    return InvalidArgumentError(request.path() + ": " +
-                                attributes.status().message());
+    return InvalidArgumentError(
+        Format("{}: {}", request.path(), attributes.status().message()));
   }
   return SetAttributes(put.member, attributes->name, attributes->client_urls,
                        store);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/utf8.h"
 #include "base/wire.h"
@@ -53,9 +54,7 @@ constexpr int kFirstKinds[] = {
     InternalRaftRequest::kAuthenticateFieldNumber,
 };
 
-std::string EntryName(LogIndex index) {
-  return "log entry " + std::to_string(index.value());
-}
+std::string EntryName(LogIndex index) { return Format("log entry {}", index); }
 
 bool IsKind(uint32_t field) {
   return field != InternalRaftRequest::kHeaderFieldNumber &&
@@ -193,11 +192,10 @@ Status CheckRequest(const InternalRaftRequest& request) {
       request.GetReflection()->GetUnknownFields(request).empty()) {
     return Status::Ok();
   }
-  return UnimplementedError("cannot be applied: it is " +
-                            std::string(kinds.empty()
-                                            ? "an unknown request type"
-                                            : kinds.front()->name()) +
-                            ", which this version of strata does not support");
+  return UnimplementedError(Format(
+      "cannot be applied: it is {}, which this version of strata does not "
+      "support",
+      kinds.empty() ? "an unknown request type" : kinds.front()->name()));
 }
 
 // Decodes a ConfChangeV2 of one member, which neither etcd nor strata writes.
@@ -254,9 +252,8 @@ Status DecodeCommand(const raft::Entry& entry, Command* command) {
   if (ParseRequest(entry.data, request)) return Status::Ok();
   request->Clear();
   if (request->mutable_v2()->ParseFromString(entry.data)) return Status::Ok();
-  return DataLossError(EntryName(entry.index) + " of " +
-                       std::to_string(entry.data.size()) +
-                       " bytes is not a request");
+  return DataLossError(Format("{} of {} bytes is not a request",
+                              EntryName(entry.index), entry.data.size()));
 }
 
 Status CheckCommand(const Command& command, LogIndex index) {
@@ -291,11 +288,12 @@ StatusOr<V2Put> ParseV2Put(const etcdserverpb::Request& request) {
     }
   }
   if (!MakesV2Key(request)) {
-    return NotFoundError("the v2 API has no key " + Printable(request.path()));
+    return NotFoundError(
+        Format("the v2 API has no key {}", Printable(request.path())));
   }
-  return UnimplementedError("a v2 request, " + request.method() + " " +
-                            Printable(request.path()) +
-                            ", cannot be applied: strata has no v2 API");
+  return UnimplementedError(
+      Format("a v2 request, {} {}, cannot be applied: strata has no v2 API",
+             request.method(), Printable(request.path())));
 }
 
 }  // namespace strata::node

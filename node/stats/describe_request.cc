@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "node/common/message_text.h"
 
@@ -16,12 +17,12 @@ constexpr size_t kMaxBytes = 1024;
 constexpr int kMaxOps = 8;
 
 std::string KeyField(std::string_view name, std::string_view bytes) {
-  return std::string(name) + ":" + QuotedShort(bytes) + " ";
+  return Format("{}:{} ", name, QuotedShort(bytes));
 }
 
 std::string Describe(const etcdserverpb::PutRequest& put) {
-  return "put:<" + KeyField("key", put.key()) +
-         "value_size:" + std::to_string(put.value().size()) + " >";
+  return Format("put:<{}value_size:{} >", KeyField("key", put.key()),
+                put.value().size());
 }
 
 std::string Describe(const etcdserverpb::DeleteRangeRequest& erase) {
@@ -38,7 +39,7 @@ std::string DescribeOps(std::string_view name, const Ops& ops) {
   int described = 0;
   for (const etcdserverpb::RequestOp& op : ops) {
     if (++described > kMaxOps) {
-      return text + std::to_string(ops.size() - kMaxOps) + " more >";
+      return Format("{}{} more >", text, ops.size() - kMaxOps);
     }
     if (op.has_request_put()) {
       text += Describe(op.request_put());
@@ -55,9 +56,9 @@ std::string DescribeOps(std::string_view name, const Ops& ops) {
 }
 
 std::string Describe(const etcdserverpb::TxnRequest& txn) {
-  return "txn:<compares:" + std::to_string(txn.compare_size()) + " " +
-         DescribeOps("success", txn.success()) + " " +
-         DescribeOps("failure", txn.failure()) + " >";
+  return Format("txn:<compares:{} {} {} >", txn.compare_size(),
+                DescribeOps("success", txn.success()),
+                DescribeOps("failure", txn.failure()));
 }
 
 // "auth_user_add", for a request about users and roles.
@@ -79,18 +80,17 @@ std::string DescribeRange(const etcdserverpb::RangeRequest& request) {
     text += KeyField("range_end", request.range_end());
   }
   if (request.limit() != 0) {
-    text += "limit:" + std::to_string(request.limit()) + " ";
+    text += Format("limit:{} ", request.limit());
   }
   if (request.revision() != 0) {
-    text += "revision:" + std::to_string(request.revision()) + " ";
+    text += Format("revision:{} ", request.revision());
   }
   if (request.count_only()) text += "count_only:true ";
   return text;
 }
 
 std::string DescribeRequest(const etcdserverpb::InternalRaftRequest& request) {
-  std::string text =
-      "header:<ID:" + std::to_string(request.header().id()) + " ";
+  std::string text = Format("header:<ID:{} ", request.header().id());
   if (!request.header().username().empty()) {
     text += KeyField("username", request.header().username());
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/text.h"
 
 namespace strata::node {
@@ -51,8 +52,8 @@ void SlowLog::RequestTook(Duration took, const std::vector<Step>& steps,
   if (!logger_->Enabled(LogLevel::kInfo) || !Take(&left_out)) return;
   std::string text;
   for (const Step& step : steps) {
-    text += (text.empty() ? "" : "; ") + std::string(step.name) + " " +
-            DurationText(step.took);
+    text += Format("{}{} {}", text.empty() ? "" : "; ", step.name,
+                   DurationText(step.took));
   }
   logger_->Info("slow request", {{"duration", DurationText(took)},
                                  {"request", describe()},

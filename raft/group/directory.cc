@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/limits.h"
 #include "raft/group/layout.h"
 #include "raft/group/roster.h"
@@ -38,10 +39,11 @@ StatusOr<Identity> ReadIdentity(Env* env, const std::string& path) {
   const size_t end = std::max(bytes.size(), size_t{8}) - 8;
   if (end <= kIdentityNameAt ||
       LoadLittle64(&bytes[end]) != crc32c::Value({bytes.data(), end})) {
-    return DataLossError(path + " offset 0: checksum mismatch");
+    return DataLossError(Format("{} offset 0: checksum mismatch", path));
   }
   if (!bytes.starts_with(kIdentityMagic)) {
-    return FailedPreconditionError(path + " is from a later version of Strata")
+    return FailedPreconditionError(
+               Format("{} is from a later version of Strata", path))
         .WithReason(Reason::kUnsupportedFormat);
   }
   return Identity{.name = bytes.substr(kIdentityNameAt, end - kIdentityNameAt),
@@ -56,18 +58,21 @@ Status CheckNotForeign(Env* env, const std::string& path) {
   // A member makes its identity durable before it creates its log.
   if (env->Exists(JoinPath(path, layout::kLock)) &&
       Wal::Exists(env, JoinPath(path, layout::kWal))) {
-    return DataLossError(JoinPath(path, layout::kIdentity) +
-                         " is missing, but the directory has a member's log");
+    return DataLossError(
+        Format("{} is missing, but the directory has a member's log",
+               JoinPath(path, layout::kIdentity)));
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> names, env->List(path));
   for (const std::string& name : names) {
     if (name == "lost+found" || name.starts_with(layout::kIdentity)) continue;
     return FailedPreconditionError(
-               path + " is not the directory of a Raft group: it has " +
-               (env->Exists(JoinPath(path, "member/wal"))
-                    ? "a key-value store"
-                    : Printable(name) + ", but no " + layout::kIdentity) +
-               "; choose an empty directory")
+               Format("{} is not the directory of a Raft group: it has {}; "
+                      "choose an empty directory",
+                      path,
+                      env->Exists(JoinPath(path, "member/wal"))
+                          ? "a key-value store"
+                          : Format("{}, but no {}", Printable(name),
+                                   layout::kIdentity)))
         .WithReason(Reason::kDirectoryNotEmpty);
   }
   return Status::Ok();
@@ -90,10 +95,10 @@ Status CheckLogUnused(const GroupDirectory& dir, Logger* logger) {
                                                 logger, &start, &content);
   if (!term.has_value()) return opened.status();
   if (*term <= Term(1)) return Status::Ok();
-  return DataLossError(JoinPath(dir.path, layout::kIdentity) +
-                       " is an old copy: it names no group, but the log in " +
-                       path + " has reached term " +
-                       std::to_string(term->value()));
+  return DataLossError(
+      Format("{} is an old copy: it names no group, but the log in {} has "
+             "reached term {}",
+             JoinPath(dir.path, layout::kIdentity), path, term->value()));
 }
 
 // Creates the log of a new member. All founders (the group's initial members)
@@ -134,8 +139,8 @@ Status ReadSnapshot(GroupDirectory* dir, const WalSnapshot& newest) {
                                    &damaged));
   if (!found) {
     if (!damaged.empty()) return damaged.back().error;
-    return DataLossError(dir->SnapPath() + " lacks the .snap file of entry " +
-                         std::to_string(newest.index.value()));
+    return DataLossError(Format("{} lacks the .snap file of entry {}",
+                                dir->SnapPath(), newest.index));
   }
   dir->snapshot = *std::move(found);
   return Status::Ok();
@@ -159,14 +164,15 @@ Status OpenLog(GroupDirectory* dir, const RaftGroupOptions& options,
   }
   const std::string path = JoinPath(dir->path, layout::kWal);
   if (!Wal::Exists(dir->env, path)) {
-    return DataLossError(path +
-                         " is missing or empty, so this member has "
-                         "forgotten its votes");
+    return DataLossError(
+        Format("{} is missing or empty, so this member has forgotten its votes",
+               path));
   }
   wal_options.background = background;
   wal_options.accept = [&path](const WalContent& content) {
     if (content.metadata == wal::kGroupLog) return Status::Ok();
-    return FailedPreconditionError(path + " is not the log of a Raft group");
+    return FailedPreconditionError(
+        Format("{} is not the log of a Raft group", path));
   };
   WalSnapshot newest;
   ASSIGN_OR_RETURN(
@@ -211,8 +217,8 @@ StatusOr<GroupDirectory> GroupDirectory::Open(const std::string& path,
   }
   if (dir.identity.name != options.name) {
     return FailedPreconditionError(
-        path + " belongs to the member \"" + Printable(dir.identity.name) +
-        "\", and not to \"" + Printable(options.name) + "\"");
+        Format("{} belongs to the member \"{}\", and not to \"{}\"", path,
+               Printable(dir.identity.name), Printable(options.name)));
   }
   RETURN_IF_ERROR(OpenLog(&dir, options, background));
   return dir;

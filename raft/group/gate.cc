@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/wire.h"
 
 namespace strata::raft {
@@ -82,30 +83,32 @@ std::string Gate::Obstacle() const {
   for (const auto& [name, address] : peers_) {
     if (name == name_) continue;
     const auto met = met_.find(IdOfName(name));
-    const std::string who = "\"" + Printable(name) + "\" at " + address;
+    const std::string who = Format("\"{}\" at {}", Printable(name), address);
     if (met == met_.end())
-      return "a new group needs all founders, but " + who +
-             " has not responded";
+      return Format("a new group needs all founders, but {} has not responded",
+                    who);
     if (met->second.group == 0 && met->second.founders != founders_)
-      return "the founder " + who + " was started with other `peers` or `join`";
+      return Format("the founder {} was started with other `peers` or `join`",
+                    who);
     if (met->second.group != 0) in_group = who;
   }
   if (in_group.empty()) return "";
-  return "the founder " + in_group +
-         " already has a group, which was formed with other `peers` or with "
-         "another directory of \"" +
-         Printable(name_) +
-         "\". To be added to that group, this member needs `join`. If that "
-         "group was formed by mistake, empty the directories of its members";
+  return Format(
+      "the founder {} already has a group, which was formed with other `peers` "
+      "or with another directory of \"{}\". To be added to that group, this "
+      "member needs `join`. If that group was formed by mistake, empty the "
+      "directories of its members",
+      in_group, Printable(name_));
 }
 
 Status Gate::LostDirectory() const {
   return FailedPreconditionError(
-             "the group does not know this directory as that of \"" +
-             Printable(name_) +
-             "\". Check the path, and that a member which was added has "
-             "`join`. If the directory was lost, remove that member, add one "
-             "with a new name, and start that with an empty directory")
+             Format(
+                 "the group does not know this directory as that of \"{}\". "
+                 "Check the path, and that a member which was added has "
+                 "`join`. If the directory was lost, remove that member, add "
+                 "one with a new name, and start that with an empty directory",
+                 Printable(name_)))
       .WithReason(Reason::kForeignHistory);
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/etcd_errors.h"
+#include "base/format.h"
 #include "base/host/threads.h"
 #include "base/loop/run_and_wait.h"
 #include "base/posix/file_watch.h"
@@ -43,9 +44,9 @@ uint64_t CountLogged(const std::vector<Entry>& entries) {
 
 Status MachineIsAhead(uint64_t command, const std::string& directory) {
   return FailedPreconditionError(
-      "the state machine has applied command " + std::to_string(command) +
-      ", but the log in " + directory +
-      " ends before it; the two do not belong together");
+      Format("the state machine has applied command {}, but the log in {} ends "
+             "before it; the two do not belong together",
+             command, directory));
 }
 
 Status CheckChange(const Roster& roster, const SeatChange& change) {
@@ -79,10 +80,10 @@ Status CheckListsOthers(const RaftGroupOptions& options, const Roster& roster) {
   for (const auto& [id, seat] : roster.seats()) {
     if (seat.role != Seat::Role::kVoter || seat.name == options.name) continue;
     return FailedPreconditionError(
-        "`peers` names only this member, but its group also has \"" +
-        Printable(seat.name) +
-        "\". If it lost its directory, it would found a second group; list the "
-        "other members in `peers`, or set `join`");
+        Format("`peers` names only this member, but its group also has \"{}\". "
+               "If it lost its directory, it would found a second group; list "
+               "the other members in `peers`, or set `join`",
+               Printable(seat.name)));
   }
   return Status::Ok();
 }
@@ -101,10 +102,10 @@ std::string GroupMember::UrlOf(const RaftGroupOptions& options,
 
 Status GroupMember::AdviseToReplace(const Status& status) {
   return status.WithMessage(
-      status.message() +
-      ". If this member's directory is damaged or an old copy, do not start it "
-      "again; remove the member from its group, and add one with a new name "
-      "and an empty directory");
+      Format("{}. If this member's directory is damaged or an old copy, do not "
+             "start it again; remove the member from its group, and add one "
+             "with a new name and an empty directory",
+             status.message()));
 }
 
 GroupMember::GroupMember(GroupDirectory dir, const RaftGroupOptions& options,
@@ -345,9 +346,9 @@ void GroupMember::ApplyEntry(const CommittedEntry& committed,
   const std::optional<Envelope> envelope =
       Envelope::Decode(committed.entry->data);
   if (!envelope) {
-    return Fail(UnimplementedError(
-        "entry " + std::to_string(committed.index.value()) +
-        " is from a later version of Strata; upgrade this member"));
+    return Fail(UnimplementedError(Format(
+        "entry {} is from a later version of Strata; upgrade this member",
+        committed.index)));
   }
   // Skip an entry that was logged in another term than it was submitted in. Its
   // proposer considers it lost and may have submitted it again, so applying it

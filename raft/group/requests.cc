@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/etcd_errors.h"
+#include "base/format.h"
 #include "base/loop/combining_loop.h"
 #include "raft/group/member.h"
 #include "raft/group/request.h"
@@ -61,7 +62,7 @@ Status GroupMember::Explain(const Status& why, bool may_take_effect) const {
   Status status = why;
   if (const Status stopped = error(); !stopped.ok()) {
     status = {Code::kUnavailable,
-              "this member does not run: " + stopped.message(),
+              Format("this member does not run: {}", stopped.message()),
               stopped.reason() == Reason::kNone ? Reason::kStopped
                                                 : stopped.reason()};
   } else if (why.reason() == Reason::kTooManyRequests) {
@@ -75,7 +76,7 @@ Status GroupMember::Explain(const Status& why, bool may_take_effect) const {
   }
   if (may_take_effect) {
     return {Code::kUnknown,
-            status.message() + "; the request may still take effect",
+            Format("{}; the request may still take effect", status.message()),
             status.reason()};
   }
   if (status.code() != Code::kUnknown) return status;
@@ -111,8 +112,8 @@ Status GroupMember::Propose(std::string_view command, RaftGroup::Applied done,
                             bool counted) {
   const uint64_t bytes = command.size();
   if (bytes > RaftGroup::kMaxCommandBytes) {
-    return InvalidArgumentError("a command has " + std::to_string(bytes) +
-                                " bytes, but the limit is 16 MiB")
+    return InvalidArgumentError(
+               Format("a command has {} bytes, but the limit is 16 MiB", bytes))
         .WithReason(Reason::kRequestTooLarge);
   }
   const Entering entering(&entering_);
@@ -207,10 +208,10 @@ Status GroupMember::CheckReachable(const SeatChange& change) const {
     return Status::Ok();
   }
   return FailedPreconditionError(
-             "the member \"" + Printable(change.name) +
-             "\" does not respond at " + seat.address +
-             "; start it there with `join`. If that address is wrong, remove "
-             "the member, and add one with a new name")
+             Format("the member \"{}\" does not respond at {}; start it there "
+                    "with `join`. If that address is wrong, remove the member, "
+                    "and add one with a new name",
+                    Printable(change.name), seat.address))
       .WithReason(Reason::kLearnerNotReady);
 }
 
@@ -226,9 +227,9 @@ Status GroupMember::CheckRunning(const SeatChange& change) const {
   const auto running = static_cast<size_t>(std::ranges::count_if(voters, runs));
   if (running > voters.size() / 2) return Status::Ok();
   return FailedPreconditionError(
-             "after this change only " + std::to_string(running) + " of " +
-             std::to_string(voters.size()) +
-             " voters would run; remove those that are down first")
+             Format("after this change only {} of {} voters would run; remove "
+                    "those that are down first",
+                    running, voters.size()))
       .WithReason(Reason::kUnhealthyCluster);
 }
 
@@ -288,8 +289,8 @@ void GroupMember::TransferLeadership(const std::string& name,
   const MemberId to = IdOfName(name);
   const auto check = [this, name, to] {
     if (roster_.Find(to).role == Seat::Role::kVoter) return Status::Ok();
-    return FailedPreconditionError("\"" + Printable(name) +
-                                   "\" is not a voter of the group")
+    return FailedPreconditionError(
+               Format("\"{}\" is not a voter of the group", Printable(name)))
         .WithReason(Reason::kBadLeaderTransferee);
   };
   WhenAllowed(check, Time(), [this, to, done](const Status& verdict) {

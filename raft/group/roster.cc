@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/wire.h"
 
 namespace strata::raft {
@@ -45,7 +46,7 @@ struct SeatFields {
 
 Status SeatError(Code code, const std::string& name, const std::string& what,
                  Reason reason) {
-  return {code, "the member \"" + Printable(name) + "\" " + what, reason};
+  return {code, Format("the member \"{}\" {}", Printable(name), what), reason};
 }
 
 }  // namespace
@@ -111,12 +112,13 @@ Status Roster::CheckNew(const SeatChange& change) const {
     if (!seat.is_member()) continue;
     ++members;
     if (seat.address != change.address) continue;
-    return SeatError(Code::kAlreadyExists, seat.name,
-                     "has the address " + seat.address +
-                         (change.kind == SeatChange::Kind::kFound
-                              ? ", and so has \"" + Printable(change.name) + '"'
-                              : "; remove it first"),
-                     Reason::kPeerUrlExists);
+    return SeatError(
+        Code::kAlreadyExists, seat.name,
+        Format("has the address {}{}", seat.address,
+               change.kind == SeatChange::Kind::kFound
+                   ? Format(", and so has \"{}\"", Printable(change.name))
+                   : "; remove it first"),
+        Reason::kPeerUrlExists);
   }
   if (members < kMaxMembers) return Status::Ok();
   return FailedPreconditionError("a group has at most 64 members");

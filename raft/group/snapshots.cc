@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/etcd_errors.h"
+#include "base/format.h"
 #include "base/mutex.h"
 #include "base/numbers.h"
 #include "snapshot/snap_file.h"
@@ -15,7 +16,8 @@ namespace {
 class CheckedStateFile final : public IncomingSnapshot {
  public:
   explicit CheckedStateFile(IncomingOptions::Target target)
-      : target_(std::move(target)), checker_("the received " + target_.path) {}
+      : target_(std::move(target)),
+        checker_(Format("the received {}", target_.path)) {}
 
   Status Write(std::string_view bytes) override {
     const uint64_t offset = checker_.offset();
@@ -230,7 +232,7 @@ Status GroupSnapshots::Restore(const Snapshot& snapshot) {
   const std::string path = IncomingDatabasePath(world_.directory, index);
   const auto file = world_.env->Open(path, OpenMode::kReadOnly);
   if (file.status().code() == Code::kNotFound)
-    return DataLossError(path + " is missing");
+    return DataLossError(Format("{} is missing", path));
   RETURN_IF_ERROR(file.status());
   ASSIGN_OR_RETURN(last_file_bytes_, (*file)->Size());
   RETURN_IF_ERROR(snapshot::ReadState(**file, index, [&](std::istream& in) {
@@ -238,7 +240,7 @@ Status GroupSnapshots::Restore(const Snapshot& snapshot) {
     const Status ran = FaultDomain::RunCallback(
         [&] { restored = world_.applier->machine()->Restore(in); });
     return (ran.ok() ? restored : InternalError(ran.message()))
-        .WithContext("StateMachine::Restore of " + path);
+        .WithContext(Format("StateMachine::Restore of {}", path));
   }));
   world_.applier->set_applied(CommandsIn(snapshot));
   return Status::Ok();

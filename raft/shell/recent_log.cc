@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 
 namespace strata::raft {
 
@@ -83,8 +84,7 @@ std::optional<Term> RecentLog::TermAt(LogIndex index) const {
 Status RecentLog::Entries(LogIndex low, LogIndex high, uint64_t max_bytes,
                           std::vector<Entry>* entries) const {
   if (low < FirstIndex()) {
-    return OutOfRangeError("the log no longer has entry " +
-                           std::to_string(low.value()));
+    return OutOfRangeError(Format("the log no longer has entry {}", low));
   }
   if (low <= before_) return spill_->Entries(low, high, max_bytes, entries);
   const auto place = [this](LogIndex index) {

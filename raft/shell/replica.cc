@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/etcd_errors.h"
+#include "base/format.h"
 #include "base/histogram.h"
 #include "base/loop/run_and_wait.h"
 
@@ -261,9 +262,9 @@ void Replica::LeaderChanged(const SoftState& now) {
   // the machine logs the outcome of an election.
   if (now.role != RoleName::kLeader &&
       (now.role != RoleName::kFollower || leader_ == options_.self)) {
-    world_.logger->Info(HexId(options_.self.value()) + " became " +
-                        std::string(ToString(now.role)) + " at term " +
-                        std::to_string(now.term.value()));
+    world_.logger->Info(Format("{} became {} at term {}",
+                               HexId(options_.self.value()), ToString(now.role),
+                               now.term));
   }
   leader_ = now.leader;
   heartbeat_at_.reset();
@@ -451,8 +452,9 @@ MemberId Replica::BestSuccessor(bool stopping) const {
 Status Replica::CheckMembers(const ConfState& applied) const {
   const auto given = Configuration::From(applied);
   if (members().joint() || members() == given) return Status::Ok();
-  return InternalError("raft's configuration is " + ToString(members()) +
-                       ", but the applied entries give " + ToString(given));
+  return InternalError(
+      Format("raft's configuration is {}, but the applied entries give {}",
+             ToString(members()), ToString(given)));
 }
 
 std::optional<LogIndex> Replica::MatchOf(MemberId member) const {

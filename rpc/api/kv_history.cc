@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/wire.h"
 #include "engine/errors.h"
 #include "engine/history/read/past_changes.h"
@@ -371,8 +372,8 @@ void AnswerDeadlines(node::Node* node, node::ReadPool* pool,
   if (!access.ok()) return reply(access.status());
   if (keys.size() > kMaxDeadlineKeys || revision <= Revision()) {
     return reply(InvalidArgumentError(
-        "a request for deadlines needs a revision, and at most " +
-        std::to_string(kMaxDeadlineKeys) + " keys"));
+        Format("a request for deadlines needs a revision, and at most {} keys",
+               kMaxDeadlineKeys)));
   }
   for (const std::string_view key : keys) {
     Status allowed =

@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "engine/errors.h"
@@ -119,10 +120,10 @@ Status CheckComparedKeys(node::Node* node, const node::Credentials& credentials,
                    node->auth()->AccessOf(credentials));
   RETURN_IF_ERROR(access.Check(txn, node->store()->leases()));
   if (fits) return Status::Ok();
-  return InvalidArgumentError(
-      "etcdserver: too many operations in txn request (its compares cover "
-      "more than --max-txn-compare-keys, " +
-      std::to_string(max) + "; compare smaller ranges)");
+  return InvalidArgumentError(Format(
+      "etcdserver: too many operations in txn request (its compares cover more "
+      "than --max-txn-compare-keys, {}; compare smaller ranges)",
+      max));
 }
 
 StatusOr<node::Access> AccessToRead(node::Node* node,

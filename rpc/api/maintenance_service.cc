@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "base/long_step.h"
 #include "node/state/alarms.h"
 #include "node/stats/status_extension.h"
@@ -24,12 +25,12 @@ void FillAlarm(const node::AlarmRecord& alarm, etcdserverpb::AlarmMember* out) {
 std::string AlarmText(const node::AlarmRecord& alarm) {
   std::string text;
   if (alarm.member != MemberId(0)) {
-    text += "memberID:" + std::to_string(alarm.member.value()) + " ";
+    text += Format("memberID:{} ", alarm.member);
   }
   if (alarm.type != etcdserverpb::NONE) {
     const auto type = static_cast<etcdserverpb::AlarmType>(alarm.type);
     const std::string& name = etcdserverpb::AlarmType_Name(type);
-    text += "alarm:" + (name.empty() ? std::to_string(type) : name) + " ";
+    text += Format("alarm:{} ", name.empty() ? std::to_string(type) : name);
   }
   return text;
 }

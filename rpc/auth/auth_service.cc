@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/format.h"
 #include "node/auth/logins.h"
 #include "node/common/errors.h"
 #include "rpc/api/propose.h"
@@ -74,8 +75,8 @@ UnaryMethod MakeLogged(node::Node* node, const std::string& name,
 Status CheckNewName(const std::string& name) {
   if (name.size() <= AuthService::kMaxNameBytes) return Status::Ok();
   return InvalidArgumentError(
-      "etcdserver: a user or role name must not exceed " +
-      std::to_string(AuthService::kMaxNameBytes) + " bytes");
+      Format("etcdserver: a user or role name must not exceed {} bytes",
+             AuthService::kMaxNameBytes));
 }
 
 // At a level at which members hash passwords themselves, others need the
@@ -211,9 +212,8 @@ void AuthService::RoleAdd(const node::Credentials& credentials,
   Status named = CheckNewName(request->name());
   if (!named.ok()) return reply(std::move(named));
   if (node_->auth()->store().roles() >= kMaxRoles) {
-    return reply(ResourceExhaustedError("etcdserver: the limit of " +
-                                        std::to_string(kMaxRoles) +
-                                        " roles is reached"));
+    return reply(ResourceExhaustedError(
+        Format("etcdserver: the limit of {} roles is reached", kMaxRoles)));
   }
   ProposeAuth<etcdserverpb::AuthRoleAddResponse>(
       node_, credentials,

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "node/common/errors.h"
 #include "rpc/api/method_table.h"
 #include "rpc/auth/await_token.h"
@@ -74,9 +75,9 @@ class CallerCheck {
   Status Run(const node::Credentials& credentials) const {
     if (permission_ == Permission::kUnguarded) {
       return Status(Code::kPermissionDenied,
-                    "etcdserver: permission denied: the server has no access "
-                    "rule for " +
-                        path_);
+                    Format("etcdserver: permission denied: the server has no "
+                           "access rule for {}",
+                           path_));
     }
     if (permission_ == Permission::kMemberList) {
       return node_->auth()->CheckMemberList(credentials);

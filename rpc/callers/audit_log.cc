@@ -5,6 +5,7 @@
 #include <future>
 #include <utility>
 
+#include "base/format.h"
 #include "base/loop/detached.h"
 #include "base/posix/file_watch.h"
 #include "base/text.h"
@@ -45,15 +46,15 @@ Status AuditLog::CheckOptions(const AuditOptions& options) {
   const std::string& path = options.path;
   if (path == "-" || path == "stdout" || path == "stderr" ||
       path.starts_with("/dev/std") || path.starts_with("/dev/fd/")) {
-    return InvalidArgumentError(
-        "the audit log must be a file that can be rotated, not " + path);
+    return InvalidArgumentError(Format(
+        "the audit log must be a file that can be rotated, not {}", path));
   }
   if (options.max_bytes == 0) {
     return InvalidArgumentError("the audit log's maximum size must not be 0");
   }
   if (options.max_backups == 0 || options.max_backups > kMaxBackups) {
-    return InvalidArgumentError("the audit log must keep from 1 to " +
-                                std::to_string(kMaxBackups) + " backups");
+    return InvalidArgumentError(
+        Format("the audit log must keep from 1 to {} backups", kMaxBackups));
   }
   return Status::Ok();
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/etcd_errors.h"
+#include "base/format.h"
 #include "rpc/api/method_table.h"
 #include "rpc/channel/refusals.h"
 
@@ -345,11 +346,12 @@ Status Balancer::ExpiredError(const Task& task) const {
   time.erase(time.find_last_not_of('0') + 1);
   if (time.ends_with('.')) time.pop_back();
   if (task.member != nullptr) {
-    return Status(Code::kDeadlineExceeded, "no response within " + time + " s");
+    return Status(Code::kDeadlineExceeded,
+                  Format("no response within {} s", time));
   }
   const std::string why = members_.WhyNone(task.only);
-  return UnavailableError("no member was available within " + time + " s" +
-                          (why.empty() ? "" : ": " + why))
+  return UnavailableError(Format("no member was available within {} s{}", time,
+                                 why.empty() ? "" : ": " + why))
       .WithReason(Reason::kNoMemberAvailable);
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/etcd_errors.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 
@@ -109,8 +110,9 @@ void Http2Call::Data(std::string_view bytes) {
 
 Status Http2Call::StatusOfHttp() const {
   return Status(CodeOfHttp(http_status_),
-                "expected a gRPC response, got HTTP status " +
-                    std::to_string(http_status_) + "; is this a client port?");
+                Format("expected a gRPC response, got HTTP status {}; is this "
+                       "a client port?",
+                       http_status_));
 }
 
 void Http2Call::Closed(uint32_t error_code) {
@@ -132,8 +134,8 @@ void Http2Call::Closed(uint32_t error_code) {
   } else if (http_status_ > 0 && (http_status_ != 200 || !is_grpc_)) {
     status_ = StatusOfHttp();
   } else {
-    status_ = UnavailableError("the member reset the stream: " +
-                               std::string(nghttp2_http2_strerror(error_code)));
+    status_ = UnavailableError(Format("the member reset the stream: {}",
+                                      nghttp2_http2_strerror(error_code)));
   }
 }
 

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/allocation.h"
 #include "base/host/fault_domain.h"
 #include "rpc/channel/http2_stream.h"
@@ -368,9 +369,8 @@ bool Http2Connection::Take(std::string_view bytes) {
   const ssize_t taken = nghttp2_session_mem_recv(
       session_, reinterpret_cast<const uint8_t*>(bytes.data()), bytes.size());
   if (taken < 0) {
-    Fail(UnavailableError(
-        "the member does not speak HTTP/2: " +
-        std::string(nghttp2_strerror(static_cast<int>(taken)))));
+    Fail(UnavailableError(Format("the member does not speak HTTP/2: {}",
+                                 nghttp2_strerror(static_cast<int>(taken)))));
     return false;
   }
   if (closing_) {

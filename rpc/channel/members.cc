@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/format.h"
 #include "rpc/channel/refusals.h"
 
 namespace strata::client {
@@ -54,10 +55,10 @@ Status Members::Set(const std::vector<std::string>& endpoints) {
     parsed.push_back(std::move(endpoint));
   }
   if (has_tls_files_ && std::ranges::none_of(parsed, &rpc::Endpoint::tls)) {
-    return InvalidArgumentError("a CA or a certificate is given, but " +
-                                parsed.front().Url() +
-                                " would be used without TLS; write https://, "
-                                "or remove the TLS options");
+    return InvalidArgumentError(
+        Format("a CA or a certificate is given, but {} would be used without "
+               "TLS; write https://, or remove the TLS options",
+               parsed.front().Url()));
   }
   std::vector<std::shared_ptr<Member>> before = std::move(members_);
   members_.clear();
@@ -138,8 +139,9 @@ void Members::Avoid(Member* member) {
 std::string Members::WhyNone(const std::shared_ptr<Member>& only) const {
   std::string why;
   for (const auto& member : only == nullptr ? members_ : std::vector{only}) {
-    why += (why.empty() ? "" : "; ") + member->endpoint.name + ": " +
-           (member->failure.ok() ? "no response" : member->failure.message());
+    why += Format(
+        "{}{}: {}", why.empty() ? "" : "; ", member->endpoint.name,
+        member->failure.ok() ? "no response" : member->failure.message());
   }
   return why;
 }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/etcd_errors.h"
+#include "base/format.h"
 #include "base/wire.h"
 #include "engine/errors.h"
 #include "rpc/channel/codec.h"
@@ -149,8 +150,8 @@ void Renewals::Expire(LeaseId lease, uint64_t number) {
     return caller.mapped().done(
         Status(Code::kUnavailable, why, failure_.reason()));
   }
-  caller.mapped().done(UnavailableError("no member renewed the lease in time" +
-                                        (why.empty() ? "" : ": " + why)));
+  caller.mapped().done(UnavailableError(Format(
+      "no member renewed the lease in time{}", why.empty() ? "" : ": " + why)));
 }
 
 void Renewals::Finish(LeaseId lease, uint64_t last,

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "base/etcd_errors.h"
+#include "base/format.h"
 #include "base/wire.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
@@ -307,10 +308,9 @@ void Watches::CheckStoreHas(Id id, Revision seen) {
       }));
     } else if (response.ok() && RevisionIn(*response) < seen) {
       const Status gone_back = OutOfRangeError(
-          "the store has gone back from revision " +
-          std::to_string(seen.value()) + " to " +
-          std::to_string(RevisionIn(*response).value()) +
-          ", as after a restore; read the keys again, and start a new watch");
+          Format("the store has gone back from revision {} to {}, as after a "
+                 "restore; read the keys again, and start a new watch",
+                 seen, RevisionIn(*response)));
       Deliver(id, Cancellation(gone_back));
     }
   };

@@ -14,6 +14,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/format.h"
 #include "rpc/net/address.h"
 
 namespace strata::discovery {
@@ -30,7 +31,8 @@ struct DnsAnswer {
   StatusOr<std::vector<Record>> Result(const std::string& name) const {
     if (code == ARES_SUCCESS && !records.empty()) return records;
     const int error = code == ARES_SUCCESS ? ARES_ENODATA : code;
-    const std::string text = "lookup " + name + ": " + ares_strerror(error);
+    const std::string text =
+        Format("lookup {}: {}", name, ares_strerror(error));
     return error == ARES_ENOTFOUND || error == ARES_ENODATA
                ? NotFoundError(text)
                : UnavailableError(text);
@@ -128,7 +130,7 @@ StatusOr<std::unique_ptr<Dns>> Dns::New(const std::string& servers,
   auto channel = std::make_unique<Channel>();
   if (const int code = ares_library_init(ARES_LIB_INIT_ALL);
       code != ARES_SUCCESS) {
-    return InternalError(std::string("c-ares: ") + ares_strerror(code));
+    return InternalError(Format("c-ares: {}", ares_strerror(code)));
   }
   channel->library = true;
   ares_options options = {};
@@ -138,13 +140,13 @@ StatusOr<std::unique_ptr<Dns>> Dns::New(const std::string& servers,
   if (const int code = ares_init_options(&channel->ares, &options,
                                          ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES);
       code != ARES_SUCCESS) {
-    return InternalError(std::string("c-ares: ") + ares_strerror(code));
+    return InternalError(Format("c-ares: {}", ares_strerror(code)));
   }
   if (!servers.empty()) {
     const int code = ares_set_servers_ports_csv(channel->ares, servers.c_str());
     if (code != ARES_SUCCESS) {
-      return InvalidArgumentError("DNS servers \"" + servers +
-                                  "\": " + ares_strerror(code));
+      return InvalidArgumentError(
+          Format("DNS servers \"{}\": {}", servers, ares_strerror(code)));
     }
   }
   return std::unique_ptr<Dns>(new Dns(std::move(channel)));

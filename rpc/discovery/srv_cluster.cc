@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/format.h"
 #include "rpc/net/address.h"
 #include "rpc/net/endpoint.h"
 
@@ -65,9 +66,9 @@ class Finder {
       if (self == self_.end()) continue;
       if (self->second != scheme) {
         return FailedPreconditionError(
-            "bootstrap at " + url + " from DNS for " + service +
-            " has scheme mismatch with expected peer " + self->second + "://" +
-            self->first);
+            Format("bootstrap at {} from DNS for {} has scheme mismatch with "
+                   "expected peer {}://{}",
+                   url, service, self->second, self->first));
       }
       name = request_.name;
       found_self_ = true;
@@ -100,13 +101,13 @@ StatusOr<std::string> FindSrvCluster(Dns* dns, const SrvRequest& request,
   const Status plain = finder.Add("http", "etcd-server" + suffix);
   if (finder.cluster().empty()) {
     return FailedPreconditionError(
-        "error querying DNS SRV records for _etcd-server-ssl" + suffix + " " +
-        secure.message() + "; error querying DNS SRV records for _etcd-server" +
-        suffix + " " + plain.message());
+        Format("error querying DNS SRV records for _etcd-server-ssl{} {}; "
+               "error querying DNS SRV records for _etcd-server{} {}",
+               suffix, secure.message(), suffix, plain.message()));
   }
   if (!finder.found_self()) {
-    return FailedPreconditionError("cannot find local etcd member \"" +
-                                   request.name + "\" in SRV records");
+    return FailedPreconditionError(Format(
+        "cannot find local etcd member \"{}\" in SRV records", request.name));
   }
   return finder.cluster();
 }

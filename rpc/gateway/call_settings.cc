@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "base/format.h"
 #include "rpc/grpc/head.h"
 
 namespace strata::rpc {
@@ -22,7 +23,7 @@ StatusOr<CallSettings> ReadCallSettings(const HttpRequest& request) {
       text != nullptr && !text->empty()) {
     settings.timeout = ParseAnyTimeout(*text);
     if (!settings.timeout) {
-      return InvalidArgumentError("invalid grpc-timeout: " + *text);
+      return InvalidArgumentError(Format("invalid grpc-timeout: {}", *text));
     }
     if (*settings.timeout == Duration::zero()) settings.timeout.reset();
   }

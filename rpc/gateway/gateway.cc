@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "node/limits/load/budget.h"
 #include "rpc/api/method_table.h"
 #include "rpc/gateway/async_semaphore.h"
@@ -248,9 +249,9 @@ StatusOr<std::string> UnaryPlace::Read(const HttpRequest& head,
                    codec_.Decode(value.value_or(""), head.account));
   const uint64_t max = options().max_request_bytes + limits::kGrpcOverheadBytes;
   if (request.size() > max) {
-    return ResourceExhaustedError("grpc: received message larger than max (" +
-                                  std::to_string(request.size()) + " vs. " +
-                                  std::to_string(max) + ")");
+    return ResourceExhaustedError(
+        Format("grpc: received message larger than max ({} vs. {})",
+               request.size(), max));
   }
   return request;
 }

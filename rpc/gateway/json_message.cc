@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/numbers.h"
 
@@ -30,8 +31,8 @@ using google::protobuf::Reflection;
 using Kind = JsonValue::Kind;
 
 Status CannotUnmarshal(std::string_view what, std::string_view type) {
-  return InvalidArgumentError("json: cannot unmarshal " + std::string(what) +
-                              " into Go value of type " + std::string(type));
+  return InvalidArgumentError(
+      Format("json: cannot unmarshal {} into Go value of type {}", what, type));
 }
 
 // Returns "(line 1:8)" for `written`, a substring of rules.text.
@@ -42,14 +43,13 @@ std::string LineAndColumn(const JsonRules& rules, std::string_view written) {
   const auto column = std::ranges::count_if(
       before.substr(before.rfind('\n') + 1),
       [](char c) { return (static_cast<uint8_t>(c) & 0xc0) != 0x80; });
-  return "(line " + std::to_string(line) + ":" + std::to_string(column + 1) +
-         ")";
+  return Format("(line {}:{})", line, column + 1);
 }
 
 Status UnexpectedToken(const JsonRules& rules, const JsonValue& value) {
-  return InvalidArgumentError("proto: syntax error " +
-                              LineAndColumn(rules, value.raw) +
-                              ": unexpected token " + std::string(value.raw));
+  return InvalidArgumentError(
+      Format("proto: syntax error {}: unexpected token {}",
+             LineAndColumn(rules, value.raw), value.raw));
 }
 
 // Converts "1e3" to "1000" and "1.0" to "1"; nullopt for a fraction or too many
@@ -106,7 +106,7 @@ StatusOr<Number> ReadGoNumber(const JsonValue& value, std::string_view type) {
     return CannotUnmarshal(number->KindName(), type);
   }
   if (const auto read = ParseInteger<Number>(number->text)) return *read;
-  return CannotUnmarshal("number " + number->text, type);
+  return CannotUnmarshal(Format("number {}", number->text), type);
 }
 
 // Reads a number as protojson does, which accepts an integer in any notation.
@@ -183,9 +183,9 @@ class FieldWriter {
 // Returns protojson's error text.
 Status FieldWriter::Invalid(const JsonValue& value) const {
   return InvalidArgumentError(
-      "proto: " + LineAndColumn(rules_, value.raw) + ": invalid value for " +
-      std::string(field_->type_name()) + " field " +
-      std::string(field_->json_name()) + ": " + std::string(value.raw));
+      Format("proto: {}: invalid value for {} field {}: {}",
+             LineAndColumn(rules_, value.raw), field_->type_name(),
+             field_->json_name(), value.raw));
 }
 
 Status FieldWriter::Read(const JsonValue& value) {
@@ -247,8 +247,8 @@ Status FieldWriter::ReadEnum(const JsonValue& value) {
     if (named == nullptr) {
       // An unknown enum name is ignored, like an unknown field.
       if (rules_.protojson) return Status::Ok();
-      return InvalidArgumentError("unknown value " + QuoteJson(value.text) +
-                                  " for enum " + GoName(type));
+      return InvalidArgumentError(Format("unknown value {} for enum {}",
+                                         QuoteJson(value.text), GoName(type)));
     }
     number = named->number();
   } else {
@@ -276,7 +276,8 @@ StatusOr<std::string> FieldWriter::ReadBytes(const JsonValue& value) const {
       return CannotUnmarshal(element.KindName(), "uint8");
     }
     const auto byte = ParseInteger<uint8_t>(element.text);
-    if (!byte) return CannotUnmarshal("number " + element.text, "uint8");
+    if (!byte)
+      return CannotUnmarshal(Format("number {}", element.text), "uint8");
     bytes.push_back(static_cast<char>(*byte));
   }
   return bytes;
@@ -308,15 +309,15 @@ Status FieldWriter::ReadMessage(const JsonValue& value) {
 Status CheckTwice(const JsonRules& rules, const JsonValue& name,
                   const FieldDescriptor& field, std::set<const void*>* seen) {
   if (!seen->insert(&field).second) {
-    return InvalidArgumentError("proto: " + LineAndColumn(rules, name.raw) +
-                                ": duplicate field " + std::string(name.raw));
+    return InvalidArgumentError(Format("proto: {}: duplicate field {}",
+                                       LineAndColumn(rules, name.raw),
+                                       name.raw));
   }
   const auto* const choice = field.containing_oneof();
   if (choice == nullptr || seen->insert(choice).second) return Status::Ok();
-  return InvalidArgumentError("proto: " + LineAndColumn(rules, name.raw) +
-                              ": error parsing " + std::string(name.raw) +
-                              ", oneof " + std::string(choice->full_name()) +
-                              " is already set");
+  return InvalidArgumentError(
+      Format("proto: {}: error parsing {}, oneof {} is already set",
+             LineAndColumn(rules, name.raw), name.raw, choice->full_name()));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 
+#include "base/format.h"
 #include "base/utf8.h"
 
 namespace strata::rpc {
@@ -91,8 +92,8 @@ class Parser {
   }
   Status Unexpected(std::string_view where) const {
     if (at_ >= text_.size()) return CutShort();
-    return InvalidArgumentError("invalid character " + QuotedByte(text_[at_]) +
-                                " " + std::string(where));
+    return InvalidArgumentError(
+        Format("invalid character {} {}", QuotedByte(text_[at_]), where));
   }
 
   const std::string_view text_;
@@ -140,8 +141,8 @@ Status Parser::ParseValue(int depth, JsonValue* value) {
 Status Parser::ParseWord(std::string_view word, Kind kind, JsonValue* value) {
   for (const char c : word) {
     if (!Take(c)) {
-      return Unexpected("in literal " + std::string(word) + " (expecting " +
-                        QuotedByte(c) + ")");
+      return Unexpected(
+          Format("in literal {} (expecting {})", word, QuotedByte(c)));
     }
   }
   value->kind = kind;

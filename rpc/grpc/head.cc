@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "rpc/api/unary.h"
@@ -112,15 +113,17 @@ void HeadReader::AddGrpc(std::string_view name, std::string_view value) {
   } else if (name == "grpc-timeout") {
     call_.timeout = ParseTimeout(value);
     if (!call_.timeout.has_value()) {
-      Refuse(400, InternalError("malformed grpc-timeout: " + Quoted(value)));
+      Refuse(400, InternalError(
+                      Format("malformed grpc-timeout: {}", Quoted(value))));
     }
   } else if (name == "grpc-encoding") {
     call_.gzip = value == "gzip";
     if (!call_.gzip && !value.empty() && value != "identity" &&
         !refusal_.has_value()) {
-      Refuse(200, UnimplementedError("grpc: Decompressor is not installed for "
-                                     "grpc-encoding " +
-                                     Quoted(value)));
+      Refuse(200,
+             UnimplementedError(Format(
+                 "grpc: Decompressor is not installed for grpc-encoding {}",
+                 Quoted(value))));
     }
   } else if (name == "hasleader") {
     call_.asks_for_leader = value == "true";
@@ -151,16 +154,18 @@ HeadReader::Kind HeadReader::End() {
   if (malformed_) return Kind::kMalformed;
   if (!is_grpc_ && call_.method == nullptr) return Kind::kHttp;
   if (hosts_ > 1) {
-    Refuse(400,
-           InternalError("num values of host: " + std::to_string(hosts_) +
-                         ", it must only have 1 value as per HTTP/2 spec"));
+    Refuse(400, InternalError(Format("num values of host: {}, it must only "
+                                     "have 1 value as per HTTP/2 spec",
+                                     hosts_)));
   } else if (!is_grpc_) {
     Refuse(415, InvalidArgumentError("invalid gRPC request content-type"));
   } else if (refusal_.has_value() && refusal_->http_status != 200) {
     return Kind::kRefused;
   } else if (method_ != "POST") {
-    Refuse(405, InternalError("Received a HEADERS frame with :method " +
-                              Quoted(method_) + " which should be POST"));
+    Refuse(405,
+           InternalError(Format(
+               "Received a HEADERS frame with :method {} which should be POST",
+               Quoted(method_))));
   } else if (call_.method == nullptr) {
     Refuse(200, UnknownMethodError(path_));
   }

@@ -3,15 +3,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "rpc/http/gzip.h"
 
 namespace strata::rpc {
 namespace {
 
 Status TooLargeError(uint64_t size, uint64_t max) {
-  return ResourceExhaustedError(
-      "grpc: received message after decompression larger than max (" +
-      std::to_string(size) + " vs. " + std::to_string(max) + ")");
+  return ResourceExhaustedError(Format(
+      "grpc: received message after decompression larger than max ({} vs. {})",
+      size, max));
 }
 
 }  // namespace
@@ -26,14 +27,14 @@ uint64_t MessageReader::length() const {
 
 Status MessageReader::CheckHead() const {
   if (length() > max_message_bytes_) {
-    return ResourceExhaustedError("grpc: received message larger than max (" +
-                                  std::to_string(length()) + " vs. " +
-                                  std::to_string(max_message_bytes_) + ")");
+    return ResourceExhaustedError(
+        Format("grpc: received message larger than max ({} vs. {})", length(),
+               max_message_bytes_));
   }
   if (head_[0] == 0) return Status::Ok();
   if (head_[0] != 1) {
-    return InternalError("grpc: received unexpected payload format " +
-                         std::to_string(static_cast<uint8_t>(head_[0])));
+    return InternalError(Format("grpc: received unexpected payload format {}",
+                                static_cast<uint8_t>(head_[0])));
   }
   if (gzip_) return Status::Ok();
   return InternalError(
@@ -48,8 +49,9 @@ Status MessageReader::Decompress(std::string* message) {
   }
   StatusOr<std::string> whole = GzipDecompress(*message, max_message_bytes_);
   if (!whole.ok()) {
-    return InternalError("grpc: failed to decompress the received message: " +
-                         whole.status().message());
+    return InternalError(
+        Format("grpc: failed to decompress the received message: {}",
+               whole.status().message()));
   }
   if (whole->size() > max_message_bytes_) {
     return TooLargeError(whole->size(), max_message_bytes_);

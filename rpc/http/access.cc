@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "rpc/http/text.h"
 
@@ -69,12 +70,11 @@ HttpResponse RefuseHost(const HttpRequest& request) {
   const std::string* const host = request.Find("Host");
   return {.status = 421,
           .headers = {PlainText(), NoSniff()},
-          .body = "This server does not accept the host name \"" +
-                  (host == nullptr ? "" : HostName(*host)) +
-                  "\".\n"
-                  "Add it to --host-whitelist, or use TLS. This check prevents "
-                  "DNS rebinding\n"
-                  "attacks (CVE-2018-5702).\n"};
+          .body = Format("This server does not accept the host name \"{}\".\n"
+                         "Add it to --host-whitelist, or use TLS. This check "
+                         "prevents DNS rebinding\n"
+                         "attacks (CVE-2018-5702).\n",
+                         host == nullptr ? "" : HostName(*host))};
 }
 
 // The CORS headers for a request's origin; none if that is not allowed.

@@ -13,6 +13,7 @@
 #include <set>
 #include <utility>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "rpc/http/connection_pool.h"
 #include "rpc/net/dialer.h"
@@ -161,17 +162,17 @@ void Exchange::Talk() {
 
 void Exchange::QueueHead() {
   const std::string& body = request_.body;
-  buffer_ = request_.method + " " + request_.path + " HTTP/1.1\r\nHost: " +
-            (request_.host.empty() ? endpoint_.authority : request_.host) +
-            "\r\n";
+  buffer_ =
+      Format("{} {} HTTP/1.1\r\nHost: {}\r\n", request_.method, request_.path,
+             request_.host.empty() ? endpoint_.authority : request_.host);
   for (const auto& [name, value] : request_.headers) {
-    buffer_ += name + ": " + value + "\r\n";
+    buffer_ += Format("{}: {}\r\n", name, value);
   }
   if (request_.streams_body) {
     buffer_ += "Transfer-Encoding: chunked\r\n";
   } else if (request_.method == "POST" || request_.method == "PUT" ||
              !body.empty()) {
-    buffer_ += "Content-Length: " + std::to_string(body.size()) + "\r\n";
+    buffer_ += Format("Content-Length: {}\r\n", body.size());
   }
   buffer_ += "\r\n";
   if (body.size() > kMaxCopiedBodyBytes) {
@@ -269,7 +270,8 @@ bool Exchange::Parse(std::string_view bytes) {
         parser_.put(asio::buffer(bytes.data(), bytes.size()), error);
     bytes.remove_prefix(used);
     if (error && error != http::error::need_more) {
-      Finish(UnavailableError("malformed HTTP response: " + error.message()));
+      Finish(UnavailableError(
+          Format("malformed HTTP response: {}", error.message())));
       return false;
     }
     if (parser_.is_header_done() && !head_given_) {

@@ -5,6 +5,7 @@
 #include <boost/beast/http/status.hpp>
 #include <charconv>
 
+#include "base/format.h"
 #include "rpc/http/text.h"
 
 namespace strata::rpc {
@@ -17,8 +18,8 @@ void Append(std::string_view name, std::string_view value, std::string* out) {
 }
 
 std::string StatusLine(int status, const ResponseForm& form) {
-  return (form.http_1_0 ? "HTTP/1.0 " : "HTTP/1.1 ") + std::to_string(status) +
-         " " + std::string(ReasonOf(status)) + std::string(kLineEnd);
+  return Format("{}{} {}{}", form.http_1_0 ? "HTTP/1.0 " : "HTTP/1.1 ", status,
+                ReasonOf(status), kLineEnd);
 }
 
 bool Is(std::string_view name, std::string_view other) {

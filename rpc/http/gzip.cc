@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/host/allocation.h"
 
 namespace strata::rpc {
@@ -57,8 +58,8 @@ Status ErrorOf(int result, const z_stream& stream) {
   if (why.contains("check")) {
     return InvalidArgumentError("gzip: invalid checksum");
   }
-  return InvalidArgumentError("flate: corrupt input before offset " +
-                              std::to_string(stream.total_in));
+  return InvalidArgumentError(
+      Format("flate: corrupt input before offset {}", stream.total_in));
 }
 
 }  // namespace

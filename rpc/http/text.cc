@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 
@@ -151,7 +152,7 @@ HttpResponse MovedTo(std::string_view method, std::string_view path,
   for (const char c : location) {
     shown += c == '&' ? "&amp;" : c == '\'' ? "&#39;" : std::string{c};
   }
-  response.body = "<a href=\"" + shown + "\">Moved Permanently</a>.\n\n";
+  response.body = Format("<a href=\"{}\">Moved Permanently</a>.\n\n", shown);
   return response;
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "node/directory/identity.h"
 #include "node/directory/member_level.h"
@@ -30,7 +31,7 @@ StatusOr<HttpResponse> Get(HttpClient* client, const std::string& url,
   ASSIGN_OR_RETURN(HttpResponse response,
                    FetchAndWait(client, std::move(request)));
   if (response.status != 200) {
-    return UnavailableError("HTTP status " + std::to_string(response.status));
+    return UnavailableError(Format("HTTP status {}", response.status));
   }
   return response;
 }
@@ -107,10 +108,9 @@ Status Match(const JoinRequest& request, Names* names,
     const auto found = FindByUrls(cluster->members, wanted.peer_urls, names);
     if (found == cluster->members.end()) {
       return FailedPreconditionError(
-          "error validating peerURLs: unmatched member while checking PeerURLs "
-          "(peer URL [" +
-          Join(wanted.peer_urls, ",") +
-          "] of --initial-cluster is no member's)");
+          Format("error validating peerURLs: unmatched member while checking "
+                 "PeerURLs (peer URL [{}] of --initial-cluster is no member's)",
+                 Join(wanted.peer_urls, ",")));
     }
     if (wanted.name == request.name) cluster->self = found->id;
   }
@@ -163,8 +163,9 @@ StatusOr<Level> FindLevel(HttpClient* client,
 }
 
 Status StartedBefore(MemberId id) {
-  return FailedPreconditionError("member " + HexId(id.value()) +
-                                 " has already been bootstrapped")
+  return FailedPreconditionError(
+             Format("member {} has already been bootstrapped",
+                    HexId(id.value())))
       .WithHint(
           "its data directory was lost. If the others have a quorum, remove "
           "the member and add it again, or give all members --auto-rejoin. If "
@@ -235,11 +236,10 @@ Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request) {
   });
   // Only a member that was added and has never started lacks a name.
   if (at_url != members.end() && at_url->name.empty()) {
-    return FailedPreconditionError(
-               "the cluster is already running, and this member was added to "
-               "it as " +
-               HexId(at_url->id.value()))
-        .WithHint(std::string("start it ") + kHowToJoin);
+    return FailedPreconditionError(Format("the cluster is already running, and "
+                                          "this member was added to it as {}",
+                                          HexId(at_url->id.value())))
+        .WithHint(Format("start it {}", kHowToJoin));
   }
   // An initial member that is just starting lists only some of the others, so
   // nothing can be concluded from its list. The list is complete once any
@@ -265,9 +265,9 @@ Status FounderWasRemovedError() {
   return FailedPreconditionError(
              "the cluster is already running, and has removed the member that "
              "founded it at this peer URL")
-      .WithHint(std::string("to replace that member, run `stratactl member "
-                            "add` unless you have done so, and start it ") +
-                kHowToJoin);
+      .WithHint(Format("to replace that member, run `stratactl member add` "
+                       "unless you have done so, and start it {}",
+                       kHowToJoin));
 }
 
 }  // namespace strata::rpc::peer

@@ -8,6 +8,7 @@
 #include "base/base64.h"
 #include "base/bytes.h"
 #include "base/etcd_errors.h"
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/time_text.h"
 #include "base/wire.h"
@@ -158,7 +159,8 @@ Status PromoteError(const HttpResponse& response) {
         Reason::kPermissionDenied, Reason::kUserNotFound}) {
     if (reason == known) return EtcdError(known);
   }
-  return Status(Code::kUnknown, "member promote: unknown error(" + text + ")");
+  return Status(Code::kUnknown,
+                Format("member promote: unknown error({})", text));
 }
 
 // A leader that has the path names its cluster in every response.
@@ -205,7 +207,8 @@ StatusOr<node::MemberHash> DecodeHash(const HttpResponse& response) {
                : UnavailableError(text);
   }
   const auto json = JsonFromText(response.body);
-  if (!json.is_object()) return DataLossError("invalid JSON: " + response.body);
+  if (!json.is_object())
+    return DataLossError(Format("invalid JSON: {}", response.body));
   const auto number = [](const nlohmann::json& object, const char* name) {
     const auto at = object.find(name);
     return at != object.end() && at->is_number_integer() ? at->get<int64_t>()
@@ -315,8 +318,9 @@ Status CheckInitialHashes(node::Node* node, HttpClient* client,
     }
     ++checked;
     if (hash->hash != own.hash) {
-      return FailedPreconditionError(HexId(node->member_id().value()) +
-                                     " found data inconsistency with peers");
+      return FailedPreconditionError(
+          Format("{} found data inconsistency with peers",
+                 HexId(node->member_id().value())));
     }
   }
   logger->Info("compared the key hash with peers",

@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/numbers.h"
 #include "base/wire.h"
@@ -46,10 +47,9 @@ bool Leads(const node::Node& node) {
 
 HttpResponse AuthRefusal(const Status& status) {
   if (status.reason() == Reason::kUserEmpty) {
-    return TextError(401,
-                     status.message() +
-                         ": the promotion was forwarded without a token; send "
-                         "it to the leader's client port");
+    return TextError(401, Format("{}: the promotion was forwarded without a "
+                                 "token; send it to the leader's client port",
+                                 status.message()));
   }
   return TextError(status.reason() == Reason::kInvalidAuthToken ? 401 : 403,
                    status.message());
@@ -90,8 +90,8 @@ void Promote(node::Node* node, std::string_view prefix,
       std::string_view(request.path).substr(prefix.size());
   const auto id = ParseInteger<uint64_t>(text);
   if (!id.has_value()) {
-    return reply(TextError(
-        404, "member " + std::string(text) + " not found in cluster"));
+    return reply(
+        TextError(404, Format("member {} not found in cluster", text)));
   }
   if (prefix == kCheckPromotionPath) {
     return RunPromotion(node, {.id = MemberId(*id), .check_only = true}, reply);
@@ -253,8 +253,9 @@ void DowngradeEnabled(node::Node* node, const HttpRequest& request,
   if (request.method != "GET") return reply(MethodNotAllowed("GET"));
   node->ReadIndex([node, reply](const Status& read) {
     if (!read.ok()) {
-      return reply(WithCluster(
-          *node, TextError(500, "failed linearized read: " + read.message())));
+      return reply(
+          WithCluster(*node, TextError(500, Format("failed linearized read: {}",
+                                                   read.message()))));
     }
     reply(WithCluster(
         *node, ContentResponse("text/plain",

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "rpc/http/text.h"
 #include "rpc/peer/identity.h"
 
@@ -40,8 +41,8 @@ HttpRoute MakeRejoinRoute(
 }
 
 Status UnexpectedResponse(const HttpResponse& response) {
-  return UnavailableError("HTTP status " + std::to_string(response.status) +
-                          ": " + Printable(response.body));
+  return UnavailableError(
+      Format("HTTP status {}: {}", response.status, Printable(response.body)));
 }
 
 class HttpRejoinNetwork final : public node::rejoin::Network {

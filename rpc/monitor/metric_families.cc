@@ -5,6 +5,8 @@
 #include <cmath>
 #include <limits>
 
+#include "base/format.h"
+
 namespace strata::rpc {
 namespace {
 
@@ -47,8 +49,8 @@ std::string Escape(std::string_view text, std::string_view escaped) {
 void Families::Family(std::string_view name, std::string_view help,
                       MetricType type) {
   name_ = name;
-  text_ += "# HELP " + name_ + " " + Escape(help, "\\\n") + "\n# TYPE " +
-           name_ + " " + NameOf(type) + "\n";
+  text_ += Format("# HELP {} {}\n# TYPE {} {}\n", name_, Escape(help, "\\\n"),
+                  name_, NameOf(type));
 }
 
 void Families::Line(std::string_view suffix, const Labels& labels,
@@ -60,7 +62,7 @@ void Families::Line(std::string_view suffix, const Labels& labels,
     before = ',';
   }
   if (!labels.empty()) text_ += '}';
-  text_ += " " + NumberText(value) + "\n";
+  text_ += Format(" {}\n", NumberText(value));
 }
 
 void Families::AddHistogram(const HistogramValue& value, Labels labels) {

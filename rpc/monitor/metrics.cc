@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/posix/process_stats.h"
 #include "base/status.h"
 #include "engine/history/state/kept_state.h"
@@ -176,12 +177,12 @@ void AddKeys(const engine::StoreStats& store, node::Node* node, Families* out) {
                                                      {"txn", store.txns}};
   for (const auto& [name, value] : counts) {
     for (const std::string prefix : {"etcd_mvcc_", "etcd_debugging_mvcc_"}) {
-      out->Counter(
-          (prefix + name + "_total").c_str(),
-          ("Number of " + std::string(name) +
-           " requests. Only a request with several operations counts as a txn.")
-              .c_str(),
-          value);
+      out->Counter((prefix + name + "_total").c_str(),
+                   (Format("Number of {} requests. Only a request with several "
+                           "operations counts as a txn.",
+                           name))
+                       .c_str(),
+                   value);
     }
   }
   out->Gauge("etcd_debugging_mvcc_total_put_size_in_bytes",

@@ -8,6 +8,7 @@
 #include <set>
 #include <string_view>
 
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/text.h"
 #include "node/proto/rpc.pb.h"
@@ -309,8 +310,8 @@ void PlainHttp::RunChecks(const std::string& type,
       Count(type, name, status.ok());
       run->report.ok = run->report.ok && status.ok();
       run->report.lines +=
-          status.ok() ? "[+]" + name + " ok\n"
-                      : "[-]" + name + " failed: " + status.message() + "\n";
+          status.ok() ? Format("[+]{} ok\n", name)
+                      : Format("[-]{} failed: {}\n", name, status.message());
       (*go_on)();
     });
   };

@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "base/env.h"
+#include "base/format.h"
 #include "base/host/descriptors.h"
 #include "base/strings.h"
 
@@ -109,7 +110,7 @@ StatusOr<std::vector<SocketAddress>> Resolve(const std::string& host,
   addrinfo* found = nullptr;
   if (const int error = getaddrinfo(
           name.c_str(), port.empty() ? "0" : port.c_str(), &hints, &found)) {
-    return UnavailableError("lookup " + host + ": " + gai_strerror(error));
+    return UnavailableError(Format("lookup {}: {}", host, gai_strerror(error)));
   }
   std::vector<SocketAddress> addresses;
   for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {

@@ -11,6 +11,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/descriptors.h"
 #include "base/lifetime.h"
 
@@ -57,10 +58,10 @@ class SocketStream : public PlainStream {
     const int error = error_;
     const bool closed = error == 0 || error == ECONNRESET || error == EPIPE;
     if (responded_ || !closed) return UnavailableError(SocketErrorText(error));
-    return UnavailableError(SocketErrorText(error) +
-                            ": the connection was closed without a response; "
-                            "if the port serves "
-                            "TLS, use https://")
+    return UnavailableError(
+               Format("{}: the connection was closed without a response; if "
+                      "the port serves TLS, use https://",
+                      SocketErrorText(error)))
         .WithReason(Reason::kTlsMismatch);
   }
 

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/host/descriptors.h"
 #include "base/lifetime.h"
 #include "base/loop/detached.h"
@@ -49,8 +50,8 @@ class Lookups : public boost::asio::execution_context::service {
     const std::string name = JoinHostPort(host, port);
     if (!waiting_.contains(name) && waiting_.size() >= kMaxLookupsInFlight) {
       return thread->Post([host, done = std::move(done)] {
-        done(UnavailableError("lookup " + host +
-                              ": too many lookups in flight"));
+        done(UnavailableError(
+            Format("lookup {}: too many lookups in flight", host)));
       });
     }
     std::vector<Resolved>& waiting = waiting_[name];
@@ -69,7 +70,8 @@ class Lookups : public boost::asio::execution_context::service {
       if (!life->ended) finish(found);
     });
     if (!started.ok())
-      finish(UnavailableError("lookup " + host + ": " + started.message()));
+      finish(
+          UnavailableError(Format("lookup {}: {}", host, started.message())));
   }
 
  private:
@@ -143,8 +145,7 @@ class SocketDialer : public Dialer {
   void TryNext() {
     if (untried_.empty()) {
       if (!connecting_.empty()) return;
-      return Finish(
-          UnavailableError(std::string("connect: ") + strerror(error_)));
+      return Finish(UnavailableError(Format("connect: {}", strerror(error_))));
     }
     auto next = std::ranges::find_if(
         untried_, [this](auto& each) { return each.family() != last_family_; });
@@ -207,7 +208,7 @@ class SocketDialer : public Dialer {
 
   void TimedOut() {
     error_ = ETIMEDOUT;
-    Finish(Status(Code::kDeadlineExceeded, step_ + ": timed out"));
+    Finish(Status(Code::kDeadlineExceeded, Format("{}: timed out", step_)));
   }
 
   void Finish(StatusOr<std::unique_ptr<ByteStream>> result) {
@@ -228,7 +229,7 @@ class SocketDialer : public Dialer {
   Deadline fallback_;
   // The lookup may finish after this object has.
   Lifetime lifetime_;
-  std::string step_ = "lookup " + endpoint_.host;
+  std::string step_ = Format("lookup {}", endpoint_.host);
   std::vector<SocketAddress> untried_;
   int last_family_ = AF_UNSPEC;
   std::map<int, std::unique_ptr<PlainStream>> connecting_;  // by descriptor

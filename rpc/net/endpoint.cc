@@ -1,5 +1,6 @@
 #include "rpc/net/endpoint.h"
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/strings.h"
 #include "rpc/net/address.h"
@@ -11,7 +12,7 @@ constexpr uint16_t kDefaultPort = 2379;
 constexpr size_t kMaxHostName = 253;
 
 Status Wrong(std::string_view text, const std::string& why) {
-  return InvalidArgumentError("endpoint \"" + std::string(text) + "\": " + why);
+  return InvalidArgumentError(Format("endpoint \"{}\": {}", text, why));
 }
 
 StatusOr<Endpoint> ParseSocket(std::string_view text, bool tls,

@@ -14,6 +14,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/descriptors.h"
 #include "base/lifetime.h"
 #include "rpc/net/address.h"
@@ -223,8 +224,8 @@ StatusOr<std::unique_ptr<Listener>> Listener::Open(const std::string& address,
   const StatusOr<int> fd =
       parsed.ok() ? Bind(*parsed, options.reuse_port) : parsed.status();
   if (!fd.ok()) {
-    return UnavailableError("cannot listen on " + address + ": " +
-                            fd.status().message());
+    return UnavailableError(
+        Format("cannot listen on {}: {}", address, fd.status().message()));
   }
   return std::make_unique<SocketListener>(*fd, path, options);
 }

@@ -2,6 +2,7 @@
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "rpc/net/tls.h"
 #include "rpc/x509/identity.h"
 #include "rpc/x509/issue.h"
@@ -20,7 +21,8 @@ Status CheckUsable(const x509::PemFile& cert, const x509::PemFile& key,
   const x509::Expiry expiry =
       x509::ExpiryOf(pair.chain.all.front().get(), cert.path);
   if (expiry.seconds > now) return Status::Ok();
-  return InvalidArgumentError(cert.path + ": expired at " + expiry.time);
+  return InvalidArgumentError(
+      Format("{}: expired at {}", cert.path, expiry.time));
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/format.h"
 #include "base/posix/pipes.h"
 #include "base/strings.h"
 #include "rpc/x509/chain.h"
@@ -85,17 +86,18 @@ void NoteServerProblems(X509* certificate, const std::string& file,
                         std::set<std::string>* warnings) {
   if (!x509::IdentityOf(certificate).has_hosts()) {
     warnings->insert(
-        file +
-        ": the certificate has no subject alternative names, so clients and "
-        "members will reject it; reissue it with "
-        "subjectAltName=DNS:NAME,IP:ADDRESS for the hosts of its URLs");
+        Format("{}: the certificate has no subject alternative names, so "
+               "clients and members will reject it; reissue it with "
+               "subjectAltName=DNS:NAME,IP:ADDRESS for the hosts of its URLs",
+               file));
   }
   // OpenSSL's handshake requires this, although Go's does not.
   if (EVP_PKEY_get_base_id(X509_get0_pubkey(certificate)) == EVP_PKEY_EC &&
       (X509_get_key_usage(certificate) & KU_DIGITAL_SIGNATURE) == 0) {
-    warnings->insert(file +
-                     ": the ECDSA certificate lacks keyUsage=digitalSignature, "
-                     "so it works only with TLS 1.3");
+    warnings->insert(
+        Format("{}: the ECDSA certificate lacks keyUsage=digitalSignature, so "
+               "it works only with TLS 1.3",
+               file));
   }
 }
 
@@ -133,15 +135,15 @@ StatusOr<TlsVersion> ParseTlsVersion(std::string_view text) {
   if (text.empty()) return TlsVersion::kUnset;
   if (Lower(text) == "tls1.2") return TlsVersion::k12;
   if (Lower(text) == "tls1.3") return TlsVersion::k13;
-  return InvalidArgumentError("unexpected TLS version \"" + std::string(text) +
-                              "\". Must be one of: TLS1.2, TLS1.3");
+  return InvalidArgumentError(Format(
+      "unexpected TLS version \"{}\". Must be one of: TLS1.2, TLS1.3", text));
 }
 
 Status CheckCipherSuites(const std::vector<std::string>& names) {
   for (const std::string& name : names) {
     if (OpensslName(name) == nullptr) {
-      return InvalidArgumentError("unexpected TLS cipher suite \"" + name +
-                                  "\"");
+      return InvalidArgumentError(
+          Format("unexpected TLS cipher suite \"{}\"", name));
     }
   }
   return Status::Ok();
@@ -219,7 +221,8 @@ Status TlsConfig::SetCommon(ssl_ctx_st* context) const {
   if (SSL_CTX_set_cipher_list(context, suites.c_str()) != 1 ||
       SSL_CTX_set1_groups_list(context, kGroups) != 1 ||
       SSL_CTX_set1_sigalgs_list(context, kSignatureSchemes) != 1) {
-    return InvalidArgumentError("cipher suites: " + x509::OpensslError());
+    return InvalidArgumentError(
+        Format("cipher suites: {}", x509::OpensslError()));
   }
   return Status::Ok();
 }
@@ -241,7 +244,8 @@ Status TlsConfig::UseCertificate(ssl_ctx_st* context, bool as_server) {
     used = SSL_CTX_add1_chain_cert(context, chain[i].get()) == 1;
   }
   if (!used) {
-    return InvalidArgumentError(file + ": tls: " + x509::OpensslError());
+    return InvalidArgumentError(
+        Format("{}: tls: {}", file, x509::OpensslError()));
   }
   NoteFile(pair.chain, file, &expiries_, &warnings_);
   if (as_server && !options_.self_signed) {
@@ -265,8 +269,8 @@ Status TlsConfig::TrustAuthorities(ssl_ctx_st* context, bool as_server) {
     if (valid.ok()) continue;
     ERR_clear_error();
     warnings_.insert(
-        file + ": " + valid.message() +
-        "; chains that end at this CA are rejected, so reissue it");
+        Format("{}: {}; chains that end at this CA are rejected, so reissue it",
+               file, valid.message()));
   }
   NoteFile(authorities, file, &expiries_, &warnings_);
   return Status::Ok();
@@ -309,19 +313,19 @@ Status TlsConfig::CheckClient(x509_store_ctx_st* store) const {
     const std::string serial(x509::BytesOf(X509_get0_serialNumber(each)));
     if (!revoked_.contains(serial)) continue;
     X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
-    return UnavailableError("transport: certificate serial " +
-                            Lower(x509::SerialOf(each)) + " revoked: \"" +
-                            x509::SubjectOf(each) + "\" is listed in " +
-                            options_.crl_file);
+    return UnavailableError(Format(
+        "transport: certificate serial {} revoked: \"{}\" is listed in {}",
+        Lower(x509::SerialOf(each)), x509::SubjectOf(each), options_.crl_file));
   }
   X509* const own = X509_STORE_CTX_get0_cert(store);
   const x509::Identity identity = x509::IdentityOf(own);
   if (options_.clients_are_servers &&
       (!identity.has_hosts() || (X509_get_extended_key_usage(own) &
                                  (XKU_SSL_SERVER | XKU_ANYEKU)) == 0)) {
-    return UnavailableError("the certificate of \"" + x509::SubjectOf(own) +
-                            "\" is a client's, but a member needs one that "
-                            "names its host and allows the use by servers");
+    return UnavailableError(
+        Format("the certificate of \"{}\" is a client's, but a member needs "
+               "one that names its host and allows the use by servers",
+               x509::SubjectOf(own)));
   }
   return CheckAllowed(identity);
 }
@@ -345,8 +349,10 @@ Status TlsConfig::CheckChain(x509_store_ctx_st* store, bool as_server) const {
     verdict.why +=
         options_.trusted_ca_file.empty()
             ? "; no CA file is configured, and the system does not trust it"
-            : "; the issuer is not in " + options_.trusted_ca_file +
-                  ", or the certificate lacks an intermediate";
+            : Format(
+                  "; the issuer is not in {}, or the certificate lacks an "
+                  "intermediate",
+                  options_.trusted_ca_file);
   }
   return UnavailableError(verdict.why).WithContext(kUnverified);
 }
@@ -363,10 +369,11 @@ Status TlsConfig::CheckAllowed(const x509::Identity& identity) const {
     return Status::Ok();
   }
   return UnavailableError(
-      "client certificate authentication failed: the certificate of \"" +
-      x509::ListNames({identity.common_name}) + "\" has none of the allowed " +
-      (names.empty() ? "host names: " : "common names: ") +
-      x509::ListNames(names.empty() ? hosts : names));
+      Format("client certificate authentication failed: the certificate of "
+             "\"{}\" has none of the allowed {}{}",
+             x509::ListNames({identity.common_name}),
+             names.empty() ? "host names: " : "common names: ",
+             x509::ListNames(names.empty() ? hosts : names)));
 }
 
 namespace {
@@ -375,7 +382,7 @@ namespace {
 StatusOr<std::string> ReadTlsFile(Env* env, const std::string& path) {
   auto read = ReadFileOrPipe(env, path, kMaxFileBytes);
   if (!read.ok() && read.status().code() == Code::kNotFound) {
-    return NotFoundError("open " + path + ": no such file or directory");
+    return NotFoundError(Format("open {}: no such file or directory", path));
   }
   return read;
 }
@@ -394,9 +401,9 @@ StatusOr<TlsConfig::Files> FilesOf(StatusOr<TimedReader::Contents> contents) {
 }
 
 Status BothNeeded(const std::string& what, const TlsOptions& options) {
-  return InvalidArgumentError(what +
-                              " must both be present[key: " + options.key_file +
-                              ", cert: " + options.cert_file + "]");
+  return InvalidArgumentError(
+      Format("{} must both be present[key: {}, cert: {}]", what,
+             options.key_file, options.cert_file));
 }
 
 }  // namespace
@@ -419,15 +426,15 @@ StatusOr<std::unique_ptr<TlsContext>> TlsContext::Make(
   }
   if (options.client_cert_file.empty() != options.client_key_file.empty()) {
     return InvalidArgumentError(
-        "ClientKeyFile and ClientCertFile must both be present or both absent: "
-        "key: " +
-        options.client_key_file + ", cert: " + options.client_cert_file + "]");
+        Format("ClientKeyFile and ClientCertFile must both be present or both "
+               "absent: key: {}, cert: {}]",
+               options.client_key_file, options.client_cert_file));
   }
   if (!options.allowed_names.empty() && !options.allowed_hostnames.empty()) {
-    return InvalidArgumentError(
-        "AllowedCN and AllowedHostname are mutually exclusive (cn=\"" +
-        options.allowed_names.front() + "\", hostname=\"" +
-        options.allowed_hostnames.front() + "\")");
+    return InvalidArgumentError(Format(
+        "AllowedCN and AllowedHostname are mutually exclusive (cn=\"{}\", "
+        "hostname=\"{}\")",
+        options.allowed_names.front(), options.allowed_hostnames.front()));
   }
   std::unique_ptr<TlsContext> context(new TlsContext(options, env, logger));
   ASSIGN_OR_RETURN(TlsConfig::Files files,
@@ -468,10 +475,10 @@ Status TlsContext::CheckNotStalled() const {
   if (options_.crl_file.empty() || !reader_.IsStalled(kFilesTimeoutWithCrl)) {
     return Status::Ok();
   }
-  return UnavailableError(
+  return UnavailableError(Format(
       "new connections are rejected, because the file system of the TLS files "
-      "does not respond, and the revocation list " +
-      options_.crl_file + " may have changed");
+      "does not respond, and the revocation list {} may have changed",
+      options_.crl_file));
 }
 
 StatusOr<std::shared_ptr<const TlsConfig>> TlsContext::Current() {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/allocation.h"
 #include "rpc/x509/openssl.h"
 
@@ -183,10 +184,10 @@ Status TlsSession::Explain() {
   const char first = wire_->first_byte.value_or(SSL3_RT_HANDSHAKE);
   if (!established_ && first != SSL3_RT_HANDSHAKE && first != SSL3_RT_ALERT) {
     return mismatch(
-        std::string("tls: first record does not look like a TLS handshake; ") +
-        (SSL_is_server(ssl_) != 0
-             ? "this port serves TLS, so the client must use https://"
-             : "if the port does not serve TLS, use http://"));
+        Format("tls: first record does not look like a TLS handshake; {}",
+               SSL_is_server(ssl_) != 0
+                   ? "this port serves TLS, so the client must use https://"
+                   : "if the port does not serve TLS, use http://"));
   }
   switch (reason) {
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
@@ -200,12 +201,12 @@ Status TlsSession::Explain() {
           "tls: no cipher suite supported by both client and server");
     default:
       if (wire_->ended || wire_->error != 0) return ExplainClose();
-      return mismatch("tls: " + text);
+      return mismatch(Format("tls: {}", text));
   }
 }
 
 std::string TlsSession::ExplainAlert(int alert) const {
-  std::string text = "remote error: tls: " + AlertText(alert);
+  std::string text = Format("remote error: tls: {}", AlertText(alert));
   const bool is_server = SSL_is_server(ssl_) != 0;
   const std::string& file = config_->CertificateFile(is_server);
   // TLS 1.2 has no alert of its own for a missing certificate.
@@ -215,8 +216,8 @@ std::string TlsSession::ExplainAlert(int alert) const {
     text +=
         "; the server requires a client certificate, and none is configured";
   } else if (IsAboutCertificate(alert)) {
-    text += std::string("; the ") + (is_server ? "client" : "server") +
-            " rejected the certificate in " + file;
+    text += Format("; the {} rejected the certificate in {}",
+                   is_server ? "client" : "server", file);
   }
   return text;
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 
 namespace strata::rpc::peer {
 namespace {
@@ -16,8 +17,8 @@ constexpr char kMessageFrame = 2;
 constexpr uint64_t kMaxFrameEntries = kMaxFrameBytes / 8;
 
 Status TooLong(uint64_t bytes) {
-  return DataLossError("frame is too large: " + std::to_string(bytes) +
-                       " bytes or entries");
+  return DataLossError(
+      Format("frame is too large: {} bytes or entries", bytes));
 }
 
 // Removes a length-prefixed block from the front of `in`, if it is complete.
@@ -163,8 +164,8 @@ Status AppendDecoder::TakeFrame(std::string_view* in, bool* whole,
     case kMessageFrame:
       return TakeMessage(in, whole, messages);
     default:
-      return DataLossError("unknown frame type " +
-                           std::to_string(static_cast<unsigned char>(kind)));
+      return DataLossError(
+          Format("unknown frame type {}", static_cast<unsigned char>(kind)));
   }
 }
 

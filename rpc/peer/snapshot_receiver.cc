@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "rpc/peer/codec.h"
 
 namespace strata::rpc::peer {
@@ -167,7 +168,7 @@ Status SnapshotReceiver::TakeHead() {
   counters_ = options_.counters(from_);
   began_ = options_.disk->Now();
   step_.emplace(options_.logger,
-                "receiving a snapshot from " + HexId(from_.value()),
+                Format("receiving a snapshot from {}", HexId(from_.value())),
                 LongStep::Unit::kBytes, options_.expected_bytes);
   step_->Resume(options_.offset);
   if (counters_ != nullptr) ++counters_->snapshots_received.under_way;
@@ -264,13 +265,13 @@ void SnapshotReceiver::Refuse(const Status& why) {
   if (begun_) {
     return sink_->Reply(
         TextResponse(options_.self, 500,
-                     "failed to save KV snapshot (" + why.message() + ")"));
+                     Format("failed to save KV snapshot ({})", why.message())));
   }
   sink_->Reply(TextResponse(
       options_.self, 400,
       why.code() == Code::kInvalidArgument
           ? why.message()
-          : "failed to decode raft message (" + why.message() + ")"));
+          : Format("failed to decode raft message ({})", why.message())));
 }
 
 }  // namespace strata::rpc::peer

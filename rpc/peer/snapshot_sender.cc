@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/long_step.h"
 #include "rpc/peer/codec.h"
 #include "rpc/peer/snapshot_rate.h"
@@ -260,7 +261,8 @@ Status SnapshotSender::SendAll(const raft::OutgoingSnapshot& snapshot,
   Transfer transfer{
       snapshot, is_strata, name,
       LongStep(options_.logger,
-               "sending a snapshot to " + HexId(snapshot.message.to.value()),
+               Format("sending a snapshot to {}",
+                      HexId(snapshot.message.to.value())),
                LongStep::Unit::kBytes, snapshot.database_bytes),
       adapts ? std::make_unique<AdaptiveRate>(options_.sampler, probe)
              : nullptr};
@@ -356,8 +358,8 @@ SnapshotSender::Outcome SnapshotSender::SendFrom(Transfer* transfer,
   if (response.ok() && response->status == kNoContent) return {};
   options_.urls->Failed(url);
   if (response.ok()) {
-    return {.status = UnavailableError(std::to_string(response->status) + " " +
-                                       response->body)};
+    return {.status = UnavailableError(
+                Format("{} {}", response->status, response->body))};
   }
   // A read error is permanent, so it is not retried.
   const bool broken = status.ok() || status.code() == Code::kUnavailable;

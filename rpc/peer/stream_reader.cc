@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
+
 namespace strata::rpc::peer {
 namespace {
 
@@ -142,12 +144,13 @@ void StreamReader::LogEnd(const Status& status) {
   }
   while (refusal_.ends_with('\n')) refusal_.pop_back();
   std::string message = "request sent was ignored by remote peer";
-  if (refusal_ == "cluster ID mismatch") message += " due to " + refusal_;
+  if (refusal_ == "cluster ID mismatch")
+    message += Format(" due to {}", refusal_);
   if (refusal_ == "incompatible version") {
     message += " due to server version incompatibility";
   }
   Log(level, message,
-      refusal_.empty() ? "HTTP status " + std::to_string(status_) : refusal_);
+      refusal_.empty() ? Format("HTTP status {}", status_) : refusal_);
 }
 
 // A member that was up and now refuses connections at all addresses has exited.

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/allocation.h"
 
 namespace strata::rpc::peer {
@@ -33,7 +34,7 @@ Status ZstdWriter::Compress(std::string_view bytes, bool end) {
     const size_t left = ZSTD_compressStream2(
         context_, &out, &in, end ? ZSTD_e_end : ZSTD_e_continue);
     if (ZSTD_isError(left) != 0) {
-      return InternalError(std::string("zstd: ") + ZSTD_getErrorName(left));
+      return InternalError(Format("zstd: {}", ZSTD_getErrorName(left)));
     }
     if (out.pos > 0) {
       RETURN_IF_ERROR(sink_(std::string_view(out_).substr(0, out.pos)));
@@ -62,7 +63,7 @@ Status ZstdReader::Write(std::string_view bytes) {
     ZSTD_outBuffer out = {out_.data(), out_.size(), 0};
     const size_t left = ZSTD_decompressStream(context_, &out, &in);
     if (ZSTD_isError(left) != 0) {
-      return DataLossError(std::string("zstd: ") + ZSTD_getErrorName(left));
+      return DataLossError(Format("zstd: {}", ZSTD_getErrorName(left)));
     }
     whole_ = left == 0;
     full = out.pos == out.size;

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "rpc/x509/extensions.h"
 #include "rpc/x509/identity.h"
 #include "rpc/x509/name_constraints.h"
@@ -78,11 +79,12 @@ Verdict CheckCertificate(const X509* certificate) {
   const bool early = CompareWithNow(begin) >= 0;
   if (early || CompareWithNow(end) <= 0) {
     return {.code = X509_V_ERR_CERT_HAS_EXPIRED,
-            .why = "x509: certificate has expired or is not yet valid: " +
-                   Named(certificate) +
-                   (early ? " is not valid before " + TimeText(begin) +
-                                "; check the clocks"
-                          : " expired at " + TimeText(end) + "; renew it")};
+            .why = Format(
+                "x509: certificate has expired or is not yet valid: {}{}",
+                Named(certificate),
+                early ? Format(" is not valid before {}; check the clocks",
+                               TimeText(begin))
+                      : Format(" expired at {}; renew it", TimeText(end)))};
   }
   if (const Status key = CheckKeyType(certificate); !key.ok()) {
     return Rejected(key.message());
@@ -109,14 +111,15 @@ Verdict CheckIssuer(const Chain& chain, size_t index) {
   if (Encoded(X509_get_issuer_name(child)) !=
       Encoded(X509_get_subject_name(issuer))) {
     return Rejected(
-        "issuer name does not match subject from issuing certificate: " +
-        Named(child) + " encodes the name " + Named(issuer) + " differently");
+        Format("issuer name does not match subject from issuing certificate: "
+               "{} encodes the name {} differently",
+               Named(child), Named(issuer)));
   }
   if (!HasSecureSignature(child)) {
     return Rejected(
-        std::string("cannot verify signature: insecure algorithm ") +
-        OBJ_nid2ln(X509_get_signature_nid(child)) + " in " + Named(child) +
-        "; reissue it with SHA-256");
+        Format("cannot verify signature: insecure algorithm {} in {}; reissue "
+               "it with SHA-256",
+               OBJ_nid2ln(X509_get_signature_nid(child)), Named(child)));
   }
   const auto basic = ExtensionOf<BASIC_CONSTRAINTS, BASIC_CONSTRAINTS_free>(
       issuer, NID_basic_constraints);
@@ -131,23 +134,24 @@ Verdict CheckIssuer(const Chain& chain, size_t index) {
       usage == nullptr ||
       ASN1_BIT_STRING_get_bit(usage.get(), kKeyCertSignBit) != 0;
   if (!is_ca || !may_sign) {
-    return Rejected(
-        "certificate is not authorized to sign other certificates: " +
-        Named(issuer) + " lacks " +
-        (is_ca ? "keyUsage=keyCertSign" : "basicConstraints=CA:TRUE"));
+    return Rejected(Format(
+        "certificate is not authorized to sign other certificates: {} lacks {}",
+        Named(issuer),
+        is_ca ? "keyUsage=keyCertSign" : "basicConstraints=CA:TRUE"));
   }
   if (basic != nullptr && basic->pathlen != nullptr &&
       ASN1_INTEGER_get(basic->pathlen) < static_cast<long>(index) - 1) {
-    return Rejected("too many intermediates for path length constraint of " +
-                    Named(issuer));
+    return Rejected(
+        Format("too many intermediates for path length constraint of {}",
+               Named(issuer)));
   }
   for (size_t below = 0; below < index; ++below) {
     const std::string violation = ConstraintViolation(issuer, chain[below]);
     if (violation.empty()) continue;
     return Rejected(
-        "a root or intermediate certificate is not authorized to sign for "
-        "this name: " +
-        violation);
+        Format("a root or intermediate certificate is not authorized to sign "
+               "for this name: {}",
+               violation));
   }
   return {};
 }
@@ -164,8 +168,9 @@ Verdict CheckPurpose(const X509* certificate, Purpose purpose) {
     if (nid == wanted || nid == NID_anyExtendedKeyUsage) return {};
   }
   return Rejected(
-      "certificate specifies an incompatible key usage: " + Named(certificate) +
-      " lacks extendedKeyUsage=" + OBJ_nid2sn(wanted));
+      Format("certificate specifies an incompatible key usage: {} lacks "
+             "extendedKeyUsage={}",
+             Named(certificate), OBJ_nid2sn(wanted)));
 }
 
 // Any policy is acceptable, so only a policy constraint can fail a chain.
@@ -199,8 +204,10 @@ Verdict CheckChain(const Chain& chain, Purpose purpose) {
     if (!verdict.ok()) return verdict;
   }
   if (SatisfiesPolicies(chain)) return {};
-  return Rejected("no valid chains built: " + Named(chain.front()) +
-                  " lacks a certificate policy that its issuers require");
+  return Rejected(
+      Format("no valid chains built: {} lacks a certificate policy that its "
+             "issuers require",
+             Named(chain.front())));
 }
 
 // A depth-first search over all possible issuers, trust anchors first.
@@ -214,12 +221,13 @@ class ChainSearch {
   Verdict Run() {
     if (IsAnchor(chain_.front()) ? IsValid() : Extend()) return {};
     if (!invalid_.ok()) return invalid_;
-    return {.code = X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
-            .why = "x509: certificate signed by unknown authority \"" +
-                   missing_issuer_ + "\"" +
-                   (other_key_ ? " (a trusted certificate has that name, but "
-                                 "another key)"
-                               : "")};
+    return {
+        .code = X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
+        .why = Format("x509: certificate signed by unknown authority \"{}\"{}",
+                      missing_issuer_,
+                      other_key_ ? " (a trusted certificate has that name, but "
+                                   "another key)"
+                                 : "")};
   }
 
  private:
@@ -321,9 +329,9 @@ Status CheckKeyType(const X509* certificate) {
     return Status::Ok();
   }
   return InvalidArgumentError(
-      Named(certificate) +
-      " has an unsupported key; reissue it with RSA (at least 1024 bits), "
-      "ECDSA (P-256, P-384, P-521) or Ed25519");
+      Format("{} has an unsupported key; reissue it with RSA (at least 1024 "
+             "bits), ECDSA (P-256, P-384, P-521) or Ed25519",
+             Named(certificate)));
 }
 
 }  // namespace strata::rpc::x509

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/format.h"
 #include "rpc/x509/identity.h"
 #include "rpc/x509/name_constraints.h"
 
@@ -119,8 +120,8 @@ Status CheckExtensions(const X509* certificate) {
     }
     std::array<char, 128> name = {};
     OBJ_obj2txt(name.data(), name.size(), id, /*no_name=*/0);
-    return InvalidArgumentError(std::string(problem) + " (" + name.data() +
-                                ") in \"" + SubjectOf(certificate) + "\"");
+    return InvalidArgumentError(Format("{} ({}) in \"{}\"", problem,
+                                       name.data(), SubjectOf(certificate)));
   }
   return Status::Ok();
 }

@@ -7,6 +7,7 @@
 #include <array>
 #include <ctime>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "rpc/x509/openssl.h"
 
@@ -81,21 +82,24 @@ Status HostError(const Identity& identity, const std::string& host,
   if (!identity.has_hosts() && MatchesHost(identity.common_name, host)) {
     text = "certificate relies on legacy Common Name field, use SANs instead";
   } else if (!same_kind.empty()) {
-    text = "certificate is valid for " + ListNames(same_kind) + ", not " + host;
+    text = Format("certificate is valid for {}, not {}", ListNames(same_kind),
+                  host);
   } else if (is_address) {
-    text = "cannot validate certificate for " + host +
-           " because it doesn't contain any IP SANs";
+    text = Format(
+        "cannot validate certificate for {} because it doesn't contain any IP "
+        "SANs",
+        host);
   } else {
-    text =
-        "certificate is not valid for any names, but wanted to match " + host;
+    text = Format(
+        "certificate is not valid for any names, but wanted to match {}", host);
   }
   if (!other_kind.empty()) {
-    text += std::string(" (its ") + (is_address ? "DNS" : "IP") +
-            " SANs: " + ListNames(other_kind) + ")";
+    text += Format(" (its {} SANs: {})", is_address ? "DNS" : "IP",
+                   ListNames(other_kind));
   }
-  return UnavailableError("x509: " + text +
-                          "; reissue the certificate with subjectAltName=" +
-                          (is_address ? "IP:" : "DNS:") + host);
+  return UnavailableError(
+      Format("x509: {}; reissue the certificate with subjectAltName={}{}", text,
+             is_address ? "IP:" : "DNS:", host));
 }
 
 }  // namespace

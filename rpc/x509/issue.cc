@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "rpc/x509/identity.h"
@@ -17,7 +18,8 @@ constexpr int kSerialBits = 127;  // positive
 constexpr size_t kMaxDnsNameBytes = 253;
 
 Status CannotIssue() {
-  return InternalError("cannot create a certificate: " + OpensslError());
+  return InternalError(
+      Format("cannot create a certificate: {}", OpensslError()));
 }
 
 bool AddExtension(X509* certificate, X509* issuer, int kind,
@@ -111,9 +113,9 @@ Status CheckHost(const std::string& host) {
     return Status::Ok();
   }
   const bool url = host.find_first_of(":/") != std::string::npos;
-  return InvalidArgumentError(Quoted(host) +
-                              " is neither a host name nor an IP address" +
-                              (url ? "; omit the scheme and the port" : ""));
+  return InvalidArgumentError(
+      Format("{} is neither a host name nor an IP address{}", Quoted(host),
+             url ? "; omit the scheme and the port" : ""));
 }
 
 StatusOr<Issued> Issue(const CertificateSpec& spec, const KeyPair* authority) {
@@ -146,8 +148,8 @@ StatusOr<std::string> Renew(X509* certificate, const Validity& validity,
                             const KeyPair& authority) {
   if (X509_verify(certificate, authority.key.get()) != 1) {
     ERR_clear_error();
-    return InvalidArgumentError("it was issued by another CA, " +
-                                IssuerOf(certificate));
+    return InvalidArgumentError(
+        Format("it was issued by another CA, {}", IssuerOf(certificate)));
   }
   const OwnedX509 copy(X509_dup(certificate));
   if (copy == nullptr) return CannotIssue();

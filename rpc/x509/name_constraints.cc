@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "rpc/x509/identity.h"
 
@@ -245,9 +246,8 @@ std::string ConstraintViolation(const X509* authority,
     }
     const OwnedBio text(BIO_new(BIO_s_mem()));
     GENERAL_NAME_print(text.get(), name);
-    return ListNames({ContentOf(text.get())}) +
-           " is outside the name constraints of \"" + SubjectOf(authority) +
-           "\"";
+    return Format("{} is outside the name constraints of \"{}\"",
+                  ListNames({ContentOf(text.get())}), SubjectOf(authority));
   }
   return "";
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/format.h"
 #include "rpc/x509/chain.h"
 #include "rpc/x509/identity.h"
 
@@ -34,7 +35,7 @@ StatusOr<Block> ReadBlock(std::string_view text) {
   }
   Block block = {.label = std::string(text.substr(0, label_end))};
   text.remove_prefix(label_end + kDashes.size());
-  const size_t end = text.find("-----END " + block.label + "-----");
+  const size_t end = text.find(Format("-----END {}-----", block.label));
   if (end == text.npos) return InvalidArgumentError("has no matching END line");
   block.encrypted = block.label == "ENCRYPTED PRIVATE KEY";
   std::string base64;
@@ -82,9 +83,9 @@ Blocks ReadBlocks(std::string_view text) {
     if (block.ok()) {
       blocks.all.push_back(std::move(*block));
     } else if (blocks.skipped.empty()) {
-      blocks.skipped = "the block at line " +
-                       std::to_string(std::ranges::count(before, '\n') + 1) +
-                       " " + block.status().message();
+      blocks.skipped = Format("the block at line {} {}",
+                              std::ranges::count(before, '\n') + 1,
+                              block.status().message());
     }
   }
   return blocks;
@@ -97,15 +98,17 @@ std::string WhyMissing(std::string_view text, const Blocks& blocks,
   if (!blocks.all.empty()) {
     std::vector<std::string> labels(blocks.all.size());
     std::ranges::transform(blocks.all, labels.begin(), &Block::label);
-    return "the file contains only " + ListNames(labels);
+    return Format("the file contains only {}", ListNames(labels));
   }
   if (text.find_first_not_of(" \t\r\n") == text.npos) {
     return "the file is empty";
   }
   // DER begins with the tag of a sequence, and is not text.
   if (text.starts_with('\x30') && text.find_first_of("\x02\x06") != text.npos) {
-    return "the file is DER, not PEM; convert it with `openssl " + tool +
-           " -inform der` (a .p12 or .pfx file with `openssl pkcs12 -nodes`)";
+    return Format(
+        "the file is DER, not PEM; convert it with `openssl {} -inform der` (a "
+        ".p12 or .pfx file with `openssl pkcs12 -nodes`)",
+        tool);
   }
   if (text.find(std::string_view("B\0E\0G\0I\0N", 9)) != text.npos) {
     return "the file is in UTF-16; save it as UTF-8";
@@ -132,18 +135,20 @@ StatusOr<OwnedKey> ReadKey(const PemFile& file) {
     if (!block.label.ends_with("PRIVATE KEY")) continue;
     if (block.encrypted) {
       return InvalidArgumentError(
-          file.path + ": the key is encrypted; decrypt it with `openssl pkey " +
-          "-in " + file.path + " -out NEW_FILE`");
+          Format("{}: the key is encrypted; decrypt it with `openssl pkey -in "
+                 "{} -out NEW_FILE`",
+                 file.path, file.path));
     }
     OwnedKey key(Decode(d2i_AutoPrivateKey, block.der));
     if (key != nullptr) return key;
     return InvalidArgumentError(
-        file.path + ": tls: failed to parse private key: the " +
-        ListNames({block.label}) + " block is not PKCS #1, PKCS #8 or SEC 1");
+        Format("{}: tls: failed to parse private key: the {} block is not PKCS "
+               "#1, PKCS #8 or SEC 1",
+               file.path, ListNames({block.label})));
   }
   return InvalidArgumentError(
-      file.path + ": tls: failed to find any PEM data in key input: " +
-      WhyMissing(file.content, blocks, "pkey"));
+      Format("{}: tls: failed to find any PEM data in key input: {}", file.path,
+             WhyMissing(file.content, blocks, "pkey")));
 }
 
 }  // namespace
@@ -157,17 +162,17 @@ StatusOr<Certificates> ReadCertificates(const PemFile& file) {
     }
     found.all.emplace_back(Decode(d2i_X509, block.der));
     if (found.all.back() != nullptr) continue;
-    return InvalidArgumentError(
-        file.path + ": x509: malformed certificate: CERTIFICATE block " +
-        std::to_string(found.all.size()) + " is damaged");
+    return InvalidArgumentError(Format(
+        "{}: x509: malformed certificate: CERTIFICATE block {} is damaged",
+        file.path, found.all.size()));
   }
   if (found.all.empty()) {
     return InvalidArgumentError(
-        file.path + ": tls: failed to find any PEM data in certificate " +
-        "input: " + WhyMissing(file.content, blocks, "x509"));
+        Format("{}: tls: failed to find any PEM data in certificate input: {}",
+               file.path, WhyMissing(file.content, blocks, "x509")));
   }
   if (!blocks.skipped.empty()) {
-    found.warning = file.path + ": " + blocks.skipped + ", and is ignored";
+    found.warning = Format("{}: {}, and is ignored", file.path, blocks.skipped);
   }
   return found;
 }
@@ -186,14 +191,15 @@ StatusOr<KeyPair> ReadKeyPair(const PemFile& certificate, const PemFile& key) {
     return pair;
   }
   const std::string cause =
-      own == chain.end()
-          ? key.path + " is not the key of \"" +
-                SubjectOf(chain.front().get()) + "\""
-          : "the chain is in the wrong order; \"" + SubjectOf(own->get()) +
-                "\", the certificate for " + key.path + ", must come first";
+      own == chain.end() ? Format("{} is not the key of \"{}\"", key.path,
+                                  SubjectOf(chain.front().get()))
+                         : Format(
+                               "the chain is in the wrong order; \"{}\", the "
+                               "certificate for {}, must come first",
+                               SubjectOf(own->get()), key.path);
   return InvalidArgumentError(
-      certificate.path +
-      ": tls: private key does not match public key: " + cause);
+      Format("{}: tls: private key does not match public key: {}",
+             certificate.path, cause));
 }
 
 StatusOr<OwnedCrl> ReadCrl(const PemFile& file) {
@@ -204,10 +210,10 @@ StatusOr<OwnedCrl> ReadCrl(const PemFile& file) {
                        is_pem ? std::string_view(block->der) : file.content));
   if (list != nullptr) return list;
   return InvalidArgumentError(
-      file.path + ": cannot load the certificate revocation list: " +
-      (is_pem || file.content.starts_with('\x30')
-           ? "the content is not a valid CRL"
-           : WhyMissing(file.content, blocks, "crl")));
+      Format("{}: cannot load the certificate revocation list: {}", file.path,
+             is_pem || file.content.starts_with('\x30')
+                 ? "the content is not a valid CRL"
+                 : WhyMissing(file.content, blocks, "crl")));
 }
 
 }  // namespace strata::rpc::x509

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/host/descriptors.h"
 #include "base/host/fault_domain.h"
 #include "base/limits.h"
@@ -175,9 +176,8 @@ Status ProgramLog::Open() {
 
 StatusOr<uint64_t> ProgramLog::Add(std::string_view record) {
   if (record.size() > kMaxRecordBytes) {
-    return InvalidArgumentError("a record has " +
-                                std::to_string(record.size()) +
-                                " bytes, but the limit is 64 MiB");
+    return InvalidArgumentError(Format(
+        "a record has {} bytes, but the limit is 64 MiB", record.size()));
   }
   raft::Entry entry = {.term = kOnlyTerm, .data = std::string(record)};
   MutexLock lock(&mutex_);
@@ -300,10 +300,9 @@ Status ProgramLog::DeleteSegments(uint64_t first, uint64_t replayed) {
 }
 
 Status ProgramLog::OutOfRange(uint64_t position) const {
-  return OutOfRangeError("position " + std::to_string(position) +
-                         " is not in the log, which begins at " +
-                         std::to_string(first_) + " and continues at " +
-                         std::to_string(next_));
+  return OutOfRangeError(Format(
+      "position {} is not in the log, which begins at {} and continues at {}",
+      position, first_, next_));
 }
 
 Status ProgramLog::DropBefore(uint64_t position) {
@@ -375,8 +374,8 @@ Status MissingRecordError(const WalReader& reader, uint64_t position) {
         .WithReason(Reason::kLogSegmentMissing);
   }
   RETURN_IF_ERROR(status);
-  return DataLossError(reader.where() + ": record " + std::to_string(position) +
-                       " is missing");
+  return DataLossError(
+      Format("{}: record {} is missing", reader.where(), position));
 }
 
 // An exception from `visit` is the program's own, and passes through. On a full

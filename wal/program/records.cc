@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "raft/entry_view.h"
 #include "wal/kinds.h"
 #include "wal/program/space.h"
@@ -40,8 +41,8 @@ Status AddOtherRecord(const Record& record, ProgramImage* image) {
   } else if (record.type != RecordType::kCrc &&
              (record.type != RecordType::kMetadata ||
               record.data != kProgramLog)) {
-    return DataLossError("unexpected record of type " +
-                         std::string(RecordTypeName(record.type)));
+    return DataLossError(
+        Format("unexpected record of type {}", RecordTypeName(record.type)));
   }
   return Status::Ok();
 }
@@ -83,9 +84,9 @@ Status MakeEmptyDirectory(Env* env, const std::string& path) {
     if (name == "lost+found" ||
         name.starts_with(std::string(kLogFolder) + ".tmp"))
       continue;
-    return FailedPreconditionError(path + " has no log, but " +
-                                   Printable(name) +
-                                   "; choose an empty directory")
+    return FailedPreconditionError(
+               Format("{} has no log, but {}; choose an empty directory", path,
+                      Printable(name)))
         .WithReason(Reason::kDirectoryNotEmpty);
   }
   return Status::Ok();
@@ -94,13 +95,13 @@ Status MakeEmptyDirectory(Env* env, const std::string& path) {
 StatusOr<ProgramImage> ReadProgramLog(const LogFiles& files) {
   RETURN_IF_ERROR(files.CheckLastSegment());
   if (files.names.empty()) {
-    return DataLossError(files.directory + " has no log segment")
+    return DataLossError(Format("{} has no log segment", files.directory))
         .WithReason(Reason::kLogSegmentMissing);
   }
   if (IsOfOtherLog(files)) {
-    return FailedPreconditionError(files.directory +
-                                   " is the log of a store or of a Raft group; "
-                                   "choose another directory");
+    return FailedPreconditionError(Format(
+        "{} is the log of a store or of a Raft group; choose another directory",
+        files.directory));
   }
   WalReader reader(files.With(NewestRun(files.names)));
   const SegmentName oldest = reader.segment();
@@ -114,9 +115,9 @@ StatusOr<ProgramImage> ReadProgramLog(const LogFiles& files) {
       const Status added = AddOtherRecord(reader.record(), &image);
       if (!added.ok()) return added.WithContext(reader.where());
     } else if (!AddEntry(reader, &image)) {
-      return DataLossError(
-          reader.where() + ": expected the record at position " +
-          std::to_string(image.log.end.last_index.value() + 1));
+      return DataLossError(Format("{}: expected the record at position {}",
+                                  reader.where(),
+                                  image.log.end.last_index.value() + 1));
     }
   }
   RETURN_IF_ERROR(image.log.SetEnd(&reader, WalOptions().max_batch_bytes));
@@ -124,16 +125,15 @@ StatusOr<ProgramImage> ReadProgramLog(const LogFiles& files) {
                    ReadDroppedFile(files.env, files.directory));
   image.first = std::max(image.first, first);
   if (image.first < begin) {
-    return DataLossError(files.PathOf(oldest) +
-                         " offset 0: the preceding segment is missing, with "
-                         "records before position " +
-                         std::to_string(begin))
+    return DataLossError(Format("{} offset 0: the preceding segment is "
+                                "missing, with records before position {}",
+                                files.PathOf(oldest), begin))
         .WithReason(Reason::kLogSegmentMissing);
   }
   if (image.first > image.log.end.last_index.value() + 1) {
-    return DataLossError(reader.where() + ": the log ends before position " +
-                         std::to_string(image.first - 1) +
-                         ", which it once had");
+    return DataLossError(
+        Format("{}: the log ends before position {}, which it once had",
+               reader.where(), image.first - 1));
   }
   return image;
 }

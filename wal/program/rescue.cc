@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/format.h"
 #include "base/limits.h"
 #include "wal/kinds.h"
 #include "wal/program/records.h"
@@ -80,15 +81,15 @@ Status Rescue::Survey() {
   // Damage may have taken the only metadata record.
   if (!is_program_log_ && !HasDroppedFile(files_.env, files_.directory)) {
     return FailedPreconditionError(
-        files_.directory +
-        " is not a program's own log. Use `stratautl db repair` for a store, "
-        "and replace the member of a Raft group");
+        Format("{} is not a program's own log. Use `stratautl db repair` for a "
+               "store, and replace the member of a Raft group",
+               files_.directory));
   }
   if (const Status last = files_.CheckLastSegment(); !last.ok()) {
     NoteFault(last);
   }
   if (!torn_end_.empty()) {
-    report_.faults.push_back("left out a torn end: " + torn_end_);
+    report_.faults.push_back(Format("left out a torn end: {}", torn_end_));
   }
   // The synced place then shows how many records the damage has taken.
   if (files_.synced && last_read_ < files_.synced->last_index) {
@@ -149,11 +150,12 @@ StatusOr<RescueReport> RescueProgramLog(
     const std::function<void(uint64_t done, uint64_t total)>& progress) {
   ASSIGN_OR_RETURN(const LockedLog log,
                    LockLog(env, from, OpenMode::kReadOnly));
-  if (log.files.names.empty()) return NotFoundError(from + ": no log segment");
+  if (log.files.names.empty())
+    return NotFoundError(Format("{}: no log segment", from));
   const std::string folder = JoinPath(to, kLogFolder);
   if (env->Exists(folder)) {
-    return FailedPreconditionError(to +
-                                   " has a log; choose an empty directory");
+    return FailedPreconditionError(
+        Format("{} has a log; choose an empty directory", to));
   }
   Rescue rescue(log.files, progress);
   RETURN_IF_ERROR(rescue.Survey());

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/cli/encoding.h"
+#include "base/format.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/live/patience.h"
@@ -41,10 +42,10 @@ StatusOr<std::string> ReadPasswordFile(Context& context,
   std::ifstream file;
   if (path != "-") file.open(path, std::ios::binary);
   std::istream& in = path == "-" ? *context.in : file;
-  if (!in) return ErrnoError("open " + path, errno);
+  if (!in) return ErrnoError(Format("open {}", path), errno);
   std::array<char, kMaxPasswordFileBytes + 1> bytes = {};
   in.read(bytes.data(), bytes.size());
-  if (in.bad()) return ErrnoError("read " + path, errno);
+  if (in.bad()) return ErrnoError(Format("read {}", path), errno);
   const auto size = static_cast<size_t>(in.gcount());
   std::string password = text::DecodeText({bytes.data(), size});
   // Drop the end of the last line that is not blank, and all after it.
@@ -54,8 +55,8 @@ StatusOr<std::string> ReadPasswordFile(Context& context,
   password = password.substr(0, end);
   if (size > kMaxPasswordFileBytes || password.empty() ||
       password.find_first_of("\r\n") != std::string::npos) {
-    return InvalidArgumentError(
-        path + " must hold only the password, on one line of at most 4 KiB");
+    return InvalidArgumentError(Format(
+        "{} must hold only the password, on one line of at most 4 KiB", path));
   }
   constexpr std::string_view kBlanks = " \t";
   if (kBlanks.find(password.front()) != std::string_view::npos ||
@@ -225,10 +226,10 @@ line::Outcome TryWithCertificate(Context& context, const RescueUser& rescue,
     return undone.WithContext(kUnfinished);
   }
   return {status.WithContext(
-              std::string(undone.ok() ? "authentication stays disabled, because"
-                                      : "authentication is enabled, but") +
-              " the client certificate does not identify root; the members "
-              "need --client-cert-auth"),
+              Format("{} the client certificate does not identify root; the "
+                     "members need --client-cert-auth",
+                     undone.ok() ? "authentication stays disabled, because"
+                                 : "authentication is enabled, but")),
           line::Exit::kBadConnection};
 }
 

@@ -2,6 +2,7 @@
 #include <optional>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/requests.h"
@@ -29,8 +30,8 @@ line::Outcome SetRange(const RangeOptions& options,
   }
   if (has_end && !key.empty() && (options.prefix || options.from_key)) {
     return line::Outcome::BadArguments(
-        std::string("unexpected endkey argument with ") +
-        (options.prefix ? "--prefix" : "--from-key") + " flag");
+        Format("unexpected endkey argument with {} flag",
+               options.prefix ? "--prefix" : "--from-key"));
   }
   if (options.prefix) {
     SetPrefix(key, range);
@@ -64,7 +65,7 @@ line::Outcome CreateRole(Context& context) {
   ASSIGN_OR_RETURN(const auto answer,
                    Call<etcdserverpb::AuthRoleAddResponse>(
                        context, "/etcdserverpb.Auth/RoleAdd", request));
-  return context.output->Confirm("Role " + role + " created", answer);
+  return context.output->Confirm(Format("Role {} created", role), answer);
 }
 
 line::Outcome DeleteRole(Context& context) {
@@ -78,7 +79,7 @@ line::Outcome DeleteRole(Context& context) {
   ASSIGN_OR_RETURN(const auto answer,
                    Call<etcdserverpb::AuthRoleDeleteResponse>(
                        context, "/etcdserverpb.Auth/RoleDelete", request));
-  return context.output->Confirm("Role " + role + " deleted", answer);
+  return context.output->Confirm(Format("Role {} deleted", role), answer);
 }
 
 line::Outcome GetRole(Context& context) {
@@ -118,8 +119,8 @@ line::Outcome Grant(Context& context, const RangeOptions& options) {
   request.set_name(arguments[0]);
   const auto type = ParseType(Lower(arguments[1]));
   if (!type) {
-    return line::Outcome::BadArguments("invalid permission type: " +
-                                       arguments[1]);
+    return line::Outcome::BadArguments(
+        Format("invalid permission type: {}", arguments[1]));
   }
   request.mutable_perm()->set_permtype(*type);
   line::Outcome wrong = SetRange(options, arguments, 2, request.mutable_perm());
@@ -134,7 +135,8 @@ line::Outcome Grant(Context& context, const RangeOptions& options) {
     *context.err << "Warning: on Strata, this role may now compact the history "
                     "of all keys; `keep set` protects a prefix\n";
   }
-  return context.output->Confirm("Role " + arguments[0] + " updated", answer);
+  return context.output->Confirm(Format("Role {} updated", arguments[0]),
+                                 answer);
 }
 
 line::Outcome Revoke(Context& context, const RangeOptions& options) {

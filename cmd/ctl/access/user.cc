@@ -1,6 +1,7 @@
 #include <memory>
 #include <sstream>
 
+#include "base/format.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 
@@ -24,11 +25,11 @@ line::Outcome ReadPassword(Context& context, const std::string& user,
     if (password->empty()) return line::Outcome::BadArguments("empty password");
     return {};
   }
-  const auto first = context.AskSecretly("Password of " + user + ": ");
+  const auto first = context.AskSecretly(Format("Password of {}: ", user));
   if (!first.ok()) return {first.status(), line::Exit::kBadArguments};
   if (first->empty()) return line::Outcome::BadArguments("empty password");
-  const auto second = context.AskSecretly("Type password of " + user +
-                                          " again for confirmation: ");
+  const auto second = context.AskSecretly(
+      Format("Type password of {} again for confirmation: ", user));
   if (!second.ok()) return {second.status(), line::Exit::kBadArguments};
   if (*first != *second) {
     return line::Outcome::BadArguments("given passwords are different");
@@ -79,7 +80,8 @@ line::Outcome CreateUser(Context& context, const AddOptions& options) {
   ASSIGN_OR_RETURN(const auto answer,
                    Call<etcdserverpb::AuthUserAddResponse>(
                        context, "/etcdserverpb.Auth/UserAdd", request));
-  return context.output->Confirm("User " + request.name() + " created", answer);
+  return context.output->Confirm(Format("User {} created", request.name()),
+                                 answer);
 }
 
 line::Outcome DeleteUser(Context& context) {
@@ -93,13 +95,13 @@ line::Outcome DeleteUser(Context& context) {
   ASSIGN_OR_RETURN(const auto answer,
                    Call<etcdserverpb::AuthUserDeleteResponse>(
                        context, "/etcdserverpb.Auth/UserDelete", request));
-  return context.output->Confirm("User " + user + " deleted", answer);
+  return context.output->Confirm(Format("User {} deleted", user), answer);
 }
 
 // Prints the user's roles with their permissions.
 line::Outcome ShowDetail(Context& context, const std::string& user,
                          const etcdserverpb::AuthUserGetResponse& answer) {
-  context.output->Say("User: " + user);
+  context.output->Say(Format("User: {}", user));
   for (const std::string& role : answer.roles()) {
     context.output->Say("");
     etcdserverpb::AuthRoleGetRequest request;
@@ -170,7 +172,8 @@ line::Outcome GrantRole(Context& context) {
                    Call<etcdserverpb::AuthUserGrantRoleResponse>(
                        context, "/etcdserverpb.Auth/UserGrantRole", request));
   return context.output->Confirm(
-      "Role " + arguments[1] + " is granted to user " + arguments[0], answer);
+      Format("Role {} is granted to user {}", arguments[1], arguments[0]),
+      answer);
 }
 
 line::Outcome RevokeRole(Context& context) {
@@ -186,7 +189,8 @@ line::Outcome RevokeRole(Context& context) {
                    Call<etcdserverpb::AuthUserRevokeRoleResponse>(
                        context, "/etcdserverpb.Auth/UserRevokeRole", request));
   return context.output->Confirm(
-      "Role " + arguments[1] + " is revoked from user " + arguments[0], answer);
+      Format("Role {} is revoked from user {}", arguments[1], arguments[0]),
+      answer);
 }
 
 void AddUserAdd(Command* user) {

@@ -2,6 +2,7 @@
 #include <memory>
 #include <string>
 
+#include "base/format.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/live/patience.h"
@@ -23,17 +24,18 @@ line::Outcome TakeArchiveBase(Context& context, Duration wait) {
         context.CallBytes(node::kTakeBaseMethod, call.Encode(), {});
     if (bytes.status().code() == Code::kUnimplemented) {
       return FailedPreconditionError(
-          endpoint +
-          " cannot take a base: it runs without --archive-url, or is a "
-          "standby, etcd or an older Strata");
+          Format("{} cannot take a base: it runs without --archive-url, or is "
+                 "a standby, etcd or an older Strata",
+                 endpoint));
     }
     RETURN_IF_ERROR(bytes.status());
     ASSIGN_OR_RETURN(call, node::BaseCall::Decode(*bytes));
   } while (call.timeline.empty() && patience.Pause());
   if (call.timeline.empty()) {
-    return UnavailableError(endpoint +
-                            " has not uploaded the base within --wait; it "
-                            "continues, and logs the result");
+    return UnavailableError(
+        Format("{} has not uploaded the base within --wait; it continues, and "
+               "logs the result",
+               endpoint));
   }
   *context.out << "Uploaded a base at revision " << call.revision
                << " to timeline " << call.timeline << ".\n";

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/cli/numbers.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "cmd/ctl/cluster/endpoints.h"
 #include "cmd/ctl/command.h"
@@ -21,13 +22,13 @@ line::Outcome Defrag(Context& context, bool cluster) {
     const auto answer = Call<etcdserverpb::DefragmentResponse>(
         context, "/etcdserverpb.Maintenance/Defragment",
         etcdserverpb::DefragmentRequest(), {.endpoint = endpoint});
-    std::string member = " etcd member[" + endpoint + "]";
+    std::string member = Format(" etcd member[{}]", endpoint);
     if (with_time) {
-      member +=
-          ". took " + DurationText(std::chrono::steady_clock::now() - start);
+      member += Format(". took {}",
+                       DurationText(std::chrono::steady_clock::now() - start));
     }
     if (answer.ok()) {
-      context.output->Say("Finished defragmenting" + member);
+      context.output->Say(Format("Finished defragmenting{}", member));
     } else {
       *context.err << "Failed to defragment" << member
                    << (with_time ? ". (" : " (") << answer.status().message()

@@ -1,3 +1,4 @@
+#include "base/format.h"
 #include "base/strings.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
@@ -20,7 +21,8 @@ Status CallDowngrade(Context& context, DowngradeRequest::DowngradeAction action,
   const std::string name =
       Lower(DowngradeRequest::DowngradeAction_Name(action));
   return context.output->Confirm(
-      "Downgrade " + name + " success, cluster version " + answer.version(),
+      Format("Downgrade {} success, cluster version {}", name,
+             answer.version()),
       answer);
 }
 

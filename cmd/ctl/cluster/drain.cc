@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "cmd/ctl/cluster/survey.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
@@ -61,8 +62,8 @@ class Drain {
     moved_ = true;
     outcome = Look();
     if (outcome.exit_code() != 0 || !MustTransfer()) return outcome;
-    return UnavailableError("leadership has returned to " +
-                            LabelOf(target().member));
+    return UnavailableError(
+        Format("leadership has returned to {}", LabelOf(target().member)));
   }
 
   bool MustTransfer() const {
@@ -87,14 +88,14 @@ class Drain {
 
   std::string Reason() const {
     if (survey_.leader == 0) {
-      return "no member serves linearizable reads" + survey_.Problems({});
+      return Format("no member serves linearizable reads{}",
+                    survey_.Problems({}));
     }
-    return "the quorum is " + std::to_string(Quorum()) + " of " +
-           std::to_string(survey_.CountVoters()) + ", and " +
-           (IsSafe() || Others() == 0 ? "" : "only ") +
-           std::to_string(Others()) +
-           (Others() == 1 ? " other voter is" : " other voters are") +
-           " healthy" + survey_.Problems({id_});
+    return Format("the quorum is {} of {}, and {}{}{} healthy{}", Quorum(),
+                  survey_.CountVoters(),
+                  IsSafe() || Others() == 0 ? "" : "only ", Others(),
+                  Others() == 1 ? " other voter is" : " other voters are",
+                  survey_.Problems({id_}));
   }
 
   std::string Text() const {
@@ -102,13 +103,13 @@ class Drain {
     const MemberHealth* const leader = survey_.Find(survey_.leader);
     std::string text;
     if (survey_.leader == id_) {
-      text = name + " is the leader\n";
+      text = Format("{} is the leader\n", name);
     } else if (moved_ && leader != nullptr) {
-      text = "Moved leadership from " + name + " to " +
-             LabelOf(leader->member) + "\n";
+      text = Format("Moved leadership from {} to {}\n", name,
+                    LabelOf(leader->member));
     }
-    return text + (IsSafe() ? "Safe" : "Not safe") + " to stop " + name + ": " +
-           Reason();
+    return Format("{}{} to stop {}: {}", text, IsSafe() ? "Safe" : "Not safe",
+                  name, Reason());
   }
 
   std::string Json() const {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/wire.h"
 #include "cmd/ctl/cluster/endpoints.h"
 #include "cmd/ctl/cluster/health.h"
@@ -53,7 +54,8 @@ StatusOr<etcdserverpb::StatusResponse> ExtendedStatus(
   }
   warnings->insert(extension.warnings.begin(), extension.warnings.end());
   for (const std::string& step : extension.steps) {
-    steps->push_back(endpoint + " is " + Printable(step, step.size()));
+    steps->push_back(
+        Format("{} is {}", endpoint, Printable(step, step.size())));
   }
   return status;
 }

@@ -2,6 +2,7 @@
 
 #include <ostream>
 
+#include "base/format.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/history/purge.h"
@@ -22,8 +23,9 @@ line::Outcome EraseCompacted(Context& context) {
   if (!erased.ok()) return AsEtcdctl(erased.status());
   if (erased->revision == Revision()) {
     return FailedPreconditionError(
-        "nothing has been compacted, so all history remains; run `" +
-        context.program + " compaction REVISION` first");
+        Format("nothing has been compacted, so all history remains; run `{} "
+               "compaction REVISION` first",
+               context.program));
   }
   *context.out << "Erased the history before revision " << erased->revision;
   history::PrintRemnants(*erased, "all members", *context.out);

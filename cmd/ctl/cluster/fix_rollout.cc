@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/logger.h"
 #include "base/strings.h"
@@ -76,16 +77,16 @@ class PodApi {
         {.url = url_,
          .method = method,
          .path = group + "/namespaces/" + namespace_ + "/" + object,
-         .headers = {{"Authorization", "Bearer " + token},
+         .headers = {{"Authorization", Format("Bearer {}", token)},
                      {"Content-Type", "application/json"}},
          .body = body});
     RETURN_IF_ERROR(response.status().WithContext(url_));
     if (response->status == 404) return nlohmann::json();
     auto json = JsonFromText(response->body);
     if (response->status / 100 == 2 && json.is_object()) return json;
-    return UnavailableError(method + " " + object + ": " + url_ + " returned " +
-                            std::to_string(response->status) + " " +
-                            Printable(response->body, 500));
+    return UnavailableError(Format("{} {}: {} returned {} {}", method, object,
+                                   url_, response->status,
+                                   Printable(response->body, 500)));
   }
 
  private:
@@ -113,7 +114,8 @@ Status ReplacePod(PodApi* api, const std::string& name,
     return Status::Ok();
   }
   if (IsPodReady(pod))
-    return UnavailableError(name + " is outdated, but ready; not deleting it");
+    return UnavailableError(
+        Format("{} is outdated, but ready; not deleting it", name));
   // Fails if the pod has become ready, or has been replaced.
   nlohmann::json options;
   options["preconditions"]["resourceVersion"] =
@@ -129,11 +131,12 @@ Status ReplaceStalledPods(PodApi* api, const std::string& name,
                           std::ostream* out) {
   ASSIGN_OR_RETURN(const nlohmann::json set,
                    api->Send("GET", "/apis/apps/v1", "statefulsets/" + name));
-  if (set.is_null()) return NotFoundError("there is no StatefulSet " + name);
+  if (set.is_null())
+    return NotFoundError(Format("there is no StatefulSet {}", name));
   if (NumberAt(set, "/status/observedGeneration") <
       NumberAt(set, "/metadata/generation")) {
-    return UnavailableError("the controller has not seen the change to " +
-                            name);
+    return UnavailableError(
+        Format("the controller has not seen the change to {}", name));
   }
   const int64_t replicas = NumberAt(set, "/spec/replicas");
   if (NumberAt(set, "/status/readyReplicas") > replicas / 2) {

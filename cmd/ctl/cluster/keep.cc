@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "cmd/ctl/cluster/tenant_output.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
@@ -101,11 +102,12 @@ void AddPurge(Command* root) {
       Group::kHistory);
   purge->yields_abbreviations = true;
   AddPurgeFlags(flags.get(), &purge->flags);
-  purge->notes = std::string(history::kPurgeNotes) +
-                 " Examples\n"
-                 "  purge conf/password\n"
-                 "  purge -n shop configmap app\n"
-                 "  purge --prefix users/17/ --prefix users/42/ --yes";
+  purge->notes = Format(
+      "{} Examples\n"
+      "  purge conf/password\n"
+      "  purge -n shop configmap app\n"
+      "  purge --prefix users/17/ --prefix users/42/ --yes",
+      history::kPurgeNotes);
   purge->run = [flags](Context& context) {
     flags->json = context.output->options().format == OutputFormat::kJson;
     return RunInSession(context, history::RunPurge, *flags);

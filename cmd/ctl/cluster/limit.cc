@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "cmd/ctl/cluster/endpoints.h"
 #include "cmd/ctl/cluster/limit_names.h"
 #include "cmd/ctl/cluster/tenant_output.h"
@@ -69,7 +70,7 @@ std::string DoubtAboutKeys(Context& context, const std::string& prefix) {
   if (!db.ok() || !history::HasNoKey(**db, keys)) return "";
   const std::string suggestion = history::SuggestForNewKeys(*db, keys);
   if (suggestion.empty()) return "";
-  return history::NoKeyText(keys) + " at present." + suggestion;
+  return Format("{} at present.{}", history::NoKeyText(keys), suggestion);
 }
 
 line::Outcome SetLimit(Context& context, const LimitFlags& flags) {
@@ -79,9 +80,9 @@ line::Outcome SetLimit(Context& context, const LimitFlags& flags) {
   if (!valid.ok()) return line::Outcome::BadArguments(valid.message());
   RETURN_IF_ERROR(ChangeLimits(context, {.set = *limit}));
   context.output->Say(
-      "Limit of " + TenantName(flags.prefix + flags.caller) + ": " +
-      (flags.caller.empty() ? LimitText(limit->prefixes.begin()->second)
-                            : LimitText(limit->callers.begin()->second)));
+      Format("Limit of {}: {}", TenantName(flags.prefix + flags.caller),
+             flags.caller.empty() ? LimitText(limit->prefixes.begin()->second)
+                                  : LimitText(limit->callers.begin()->second)));
   const std::string doubt = flags.caller.empty()
                                 ? DoubtAboutKeys(context, flags.prefix)
                                 : DoubtAboutCaller(context, flags.caller);
@@ -101,10 +102,10 @@ line::Outcome RemoveLimit(Context& context, const LimitFlags& flags) {
   RETURN_IF_ERROR(ChangeLimits(context, {.remove = *limit}));
   if (!before.prefixes.contains(flags.prefix) &&
       !before.callers.contains(flags.caller)) {
-    return NotFoundError(name + " has no limit; see `" + context.program +
-                         " limit list`");
+    return NotFoundError(
+        Format("{} has no limit; see `{} limit list`", name, context.program));
   }
-  context.output->Say("Removed the limit of " + name);
+  context.output->Say(Format("Removed the limit of {}", name));
   return {};
 }
 
@@ -142,12 +143,13 @@ line::Outcome ListLimits(Context& context, bool all) {
     const StatusOr<node::Limits> other = FetchLimits(context, endpoint);
     if (other.ok() && *other == limits) continue;
     agree = false;
-    *context.err
-        << TenantName(endpoint) << ": "
-        << (other.ok() ? "has other limits; run `" + context.program +
-                             " limit sync` on a member that has the right ones"
-                       : other.status().message())
-        << "\n";
+    *context.err << TenantName(endpoint) << ": "
+                 << (other.ok()
+                         ? Format("has other limits; run `{} limit sync` on a "
+                                  "member that has the right ones",
+                                  context.program)
+                         : other.status().message())
+                 << "\n";
   }
   return line::Outcome::Silently(
       static_cast<int>(agree ? line::Exit::kOk : line::Exit::kError));
@@ -165,8 +167,8 @@ line::Outcome SyncLimits(Context& context) {
         "has them, or use `limit remove`");
   }
   RETURN_IF_ERROR(ChangeLimits(context, {.remove_all = true, .set = limits}));
-  context.output->Say("Copied the limits of " +
-                      context.client.endpoints.front() + " to all members");
+  context.output->Say(Format("Copied the limits of {} to all members",
+                             context.client.endpoints.front()));
   return {};
 }
 

@@ -6,6 +6,7 @@
 #include <array>
 #include <optional>
 
+#include "base/format.h"
 #include "node/limits/callers/caller.h"
 
 namespace strata::ctl {
@@ -40,7 +41,8 @@ std::string DoubtAboutUser(Context& context, const std::string& name) {
   const auto user = Call<etcdserverpb::AuthUserGetResponse>(
       context, "/etcdserverpb.Auth/UserGet", request);
   if (user.status().reason() == Reason::kUserNotFound) {
-    return "this user does not exist; see `" + context.program + " user list`";
+    return Format("this user does not exist; see `{} user list`",
+                  context.program);
   }
   if (!user.ok() || std::ranges::count(user->roles(), "root") == 0) return "";
   return "this user has the root role, to which no caller's limit applies";
@@ -63,8 +65,10 @@ std::string DoubtAboutCaller(Context& context, std::string_view caller) {
     return DoubtAboutUser(context, name);
   if (!caller.starts_with(node::kHostCaller)) return "";
   if (!IsPrintedAddress(name)) {
-    return "a host is one IP address, as `" + context.program +
-           " usage` prints it; a name or a network matches no caller";
+    return Format(
+        "a host is one IP address, as `{} usage` prints it; a name or a "
+        "network matches no caller",
+        context.program);
   }
   if (AskIfAuthIsOn(context) != true) return "";
   return "authentication is enabled, so calls count for their users, not for "

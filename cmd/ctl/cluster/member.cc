@@ -1,5 +1,6 @@
 #include <memory>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "cmd/ctl/cluster/member_names.h"
@@ -63,7 +64,7 @@ line::Outcome Add(Context& context, const AddOptions& options) {
     std::string message = "too many arguments";
     for (const std::string& argument : arguments) {
       if (!Lower(argument).starts_with("http")) continue;
-      message += ", did you mean --peer-urls=" + argument;
+      message += Format(", did you mean --peer-urls={}", argument);
     }
     return line::Outcome::BadArguments(message);
   }
@@ -123,9 +124,9 @@ line::Outcome Promote(Context& context) {
 
 line::Outcome ListMembers(Context& context, const std::string& consistency) {
   if (consistency != "l" && consistency != "s") {
-    return {
-        InvalidArgumentError("unknown consistency flag " + Quoted(consistency)),
-        line::Exit::kBadFeature};
+    return {InvalidArgumentError(
+                Format("unknown consistency flag {}", Quoted(consistency))),
+            line::Exit::kBadFeature};
   }
   etcdserverpb::MemberListRequest request;
   request.set_linearizable(consistency == "l");

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/cli/numbers.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 
@@ -34,12 +35,14 @@ StatusOr<uint64_t> FindMember(const Members& members, const std::string& word) {
   }
   if (ids.size() == 1) return named;
   if (!ids.empty()) {
-    return InvalidArgumentError("several members are named " + Quoted(word) +
-                                "; give one of their IDs: " + Join(ids, ", "));
+    return InvalidArgumentError(
+        Format("several members are named {}; give one of their IDs: {}",
+               Quoted(word), Join(ids, ", ")));
   }
   std::ranges::sort(labels);
-  return NotFoundError("no member has the name or ID " + Quoted(word) +
-                       "; the members are " + Join(labels, ", "));
+  return NotFoundError(
+      Format("no member has the name or ID {}; the members are {}",
+             Quoted(word), Join(labels, ", ")));
 }
 
 line::Outcome ResolveMember(Context& context, const std::string& word,

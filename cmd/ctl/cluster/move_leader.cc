@@ -1,3 +1,4 @@
+#include "base/format.h"
 #include "cmd/ctl/cluster/member_names.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
@@ -33,8 +34,8 @@ line::Outcome MoveLeader(Context& context) {
                          request, {.endpoint = endpoint}));
     return context.output->MoveLeader(leader, target, answer);
   }
-  return line::Outcome::BadArguments("no leader endpoint given at " +
-                                     ListText(endpoints));
+  return line::Outcome::BadArguments(
+      Format("no leader endpoint given at {}", ListText(endpoints)));
 }
 
 }  // namespace

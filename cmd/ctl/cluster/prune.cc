@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "cmd/ctl/cluster/survey.h"
 #include "cmd/ctl/command.h"
@@ -51,8 +52,9 @@ line::Outcome FindSurplus(const Survey& survey, const PruneOptions& options,
     if (keep && !absent.ok()) {
       // A member has no name until it starts, so it may be the absent one.
       if (one.member.name().empty()) continue;
-      return {absent.WithContext("not removing " + one.member.name() +
-                                 ", because --keep may have a typo"),
+      return {absent.WithContext(
+                  Format("not removing {}, because --keep may have a typo",
+                         one.member.name())),
               line::Exit::kBadArguments};
     }
     surplus->insert(one.id());
@@ -69,9 +71,10 @@ line::Outcome CheckRemaining(const Survey& survey, const Survey::Ids& surplus) {
   }
   const size_t healthy = survey.CountHealthyVoters(surplus);
   if (healthy >= QuorumOf(voters)) return {};
-  return Unsafe("the remaining members would have no quorum: " +
-                std::to_string(healthy) + " of " + std::to_string(voters) +
-                " voters are healthy" + survey.Problems(surplus));
+  return Unsafe(
+      Format("the remaining members would have no quorum: {} of {} voters are "
+             "healthy{}",
+             healthy, voters, survey.Problems(surplus)));
 }
 
 // Unhealthy members first, and the leader last.
@@ -116,8 +119,8 @@ class Prune {
   line::Outcome Step() {
     ASSIGN_OR_RETURN(const Survey survey, TakeSurvey(context_));
     if (survey.leader == 0) {
-      return Unsafe("no member serves linearizable reads" +
-                    survey.Problems({}));
+      return Unsafe(
+          Format("no member serves linearizable reads{}", survey.Problems({})));
     }
     // A removal whose response was lost may have been applied.
     if (pending_.id() != 0 && survey.Find(pending_.id()) == nullptr) {
@@ -152,15 +155,16 @@ class Prune {
     if (survey.leader == member.id()) {
       const MemberHealth& successor = *survey.Successor(surplus);
       RETURN_IF_ERROR(TransferLeadership(context_, survey, successor));
-      Say("Moved leadership from " + LabelOf(member) + " to " +
-          LabelOf(successor.member));
+      Say(Format("Moved leadership from {} to {}", LabelOf(member),
+                 LabelOf(successor.member)));
     }
     etcdserverpb::MemberRemoveRequest request;
     request.set_id(member.id());
     const auto response = Call<etcdserverpb::MemberRemoveResponse>(
         context_, "/etcdserverpb.Cluster/MemberRemove", request);
     if (!response.ok()) {
-      return response.status().WithContext("cannot remove " + LabelOf(member));
+      return response.status().WithContext(
+          Format("cannot remove {}", LabelOf(member)));
     }
     Report(std::exchange(pending_, {}));
     return Status::Ok();
@@ -174,7 +178,7 @@ class Prune {
     removed_.push_back(member);
     Say((options_.dry_run ? "Would remove member " : "Removed member ") +
         LabelOf(member) +
-        (member.name().empty() ? "" : " (" + HexId(member.id()) + ")"));
+        (member.name().empty() ? "" : Format(" ({})", HexId(member.id()))));
   }
 
   std::string Json(const Status& status) const {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/random.h"
 #include "base/strings.h"
 #include "cmd/ctl/cluster/survivors.h"
@@ -68,14 +69,14 @@ Status CheckNoLeader(const Survivors& survivors) {
   for (const Survivor& survivor : survivors) {
     if (survivor.refused) {
       return FailedPreconditionError(
-          survivor.lost_quorum +
-          ". To give up those members and their data, stop them first");
+          Format("{}. To give up those members and their data, stop them first",
+                 survivor.lost_quorum));
     }
     if (survivor.leader == MemberId()) continue;
-    return FailedPreconditionError(
-        survivor.name +
-        " has a leader, so the cluster has a quorum and needs no recovery. If "
-        "members have only just failed, try again in a few seconds");
+    return FailedPreconditionError(Format(
+        "{} has a leader, so the cluster has a quorum and needs no recovery. "
+        "If members have only just failed, try again in a few seconds",
+        survivor.name));
   }
   return Status::Ok();
 }
@@ -91,9 +92,9 @@ std::string DescribeMoves(const Survivors& survivors) {
             survivor.peer_urls.end()) {
       continue;
     }
-    text += survivor.name + " has the peer URL " +
-            Join(survivor.peer_urls, ",") + ", but the member list says " +
-            Join(self->peer_urls, ",") + ".\n";
+    text += Format("{} has the peer URL {}, but the member list says {}.\n",
+                   survivor.name, Join(survivor.peer_urls, ","),
+                   Join(self->peer_urls, ","));
   }
   return text;
 }
@@ -101,21 +102,19 @@ std::string DescribeMoves(const Survivors& survivors) {
 Status CheckQuorumIsLost(const Survivors& survivors) {
   const VoterCount voters = CountVoters(survivors, survivors.front());
   if (voters.fit <= voters.all / 2) return Status::Ok();
-  const std::string quorum = std::to_string(voters.fit) + " of " +
-                             std::to_string(voters.all) +
-                             " voters run, which is a quorum. ";
+  const std::string quorum = Format("{} of {} voters run, which is a quorum. ",
+                                    voters.fit, voters.all);
   if (DescribeMoves(survivors).empty()) {
     return FailedPreconditionError(
-        quorum +
-        "If they elect no leader, check their logs and the network between "
-        "them, or stop those that you give up");
+        Format("{}If they elect no leader, check their logs and the network "
+               "between them, or stop those that you give up",
+               quorum));
   }
   return FailedPreconditionError(
-      quorum +
-      "If their addresses have changed, start all members with the new URLs in "
-      "--initial-cluster, --auto-rejoin, a new --recovery-id and "
-      "--recover-from " +
-      survivors.front().name + ", which has the latest log");
+      Format("{}If their addresses have changed, start all members with the "
+             "new URLs in --initial-cluster, --auto-rejoin, a new "
+             "--recovery-id and --recover-from {}, which has the latest log",
+             quorum, survivors.front().name));
 }
 
 bool HasLaterLog(const Survivor& other, const Survivor& own) {
@@ -128,14 +127,15 @@ Status CheckNothingIsDiscarded(const Survivors& survivors,
   const Survivor& first = survivors.front();
   if (!HasLaterLog(first, chosen)) return Status::Ok();
   const std::string unfit = WhyUnfit(first);
-  return Status(Code::kFailedPrecondition,
-                "refusing to recover: " + first.name +
-                    " has a later log than " + chosen.name +
-                    ", and may have acknowledged writes that it lacks. " +
-                    (unfit.empty() ? "Pass --member " + first.name + ", or give"
-                                   : "It is " + unfit + "; give") +
-                    " those writes up with --discard-later-commits",
-                Reason::kLaterCommits);
+  return Status(
+      Code::kFailedPrecondition,
+      Format("refusing to recover: {} has a later log than {}, and may have "
+             "acknowledged writes that it lacks. {} those writes up with "
+             "--discard-later-commits",
+             first.name, chosen.name,
+             unfit.empty() ? Format("Pass --member {}, or give", first.name)
+                           : Format("It is {}; give", unfit)),
+      Reason::kLaterCommits);
 }
 
 // The best survivor, or the one that the user has named.
@@ -151,7 +151,7 @@ StatusOr<const Survivor*> ChooseSurvivor(const Survivors& survivors,
       name.empty()
           ? "every survivor is damaged or has no data yet; restore a backup "
             "(docs/recovery.md)"
-          : "--member " + name + " is not a survivor with intact data");
+          : Format("--member {} is not a survivor with intact data", name));
 }
 
 void PrintSurvivors(const Survivors& survivors, std::ostream& out) {
@@ -187,13 +187,13 @@ Status CheckArchive(const Survivors& survivors, const Survivor& chosen,
     if (error.empty()) error = survivor.archive_error;
   }
   if (archived > chosen.revision) {
-    const std::string loss =
-        "the archive has revision " + std::to_string(archived) + ", and " +
-        chosen.name + " only " + std::to_string(chosen.revision) +
-        ". To keep the later writes, restore the archive instead";
+    const std::string loss = Format(
+        "the archive has revision {}, and {} only {}. To keep the later "
+        "writes, restore the archive instead",
+        archived, chosen.name, chosen.revision);
     if (!options.discard_later_commits) {
       return FailedPreconditionError(
-          loss + "; to lose them, pass --discard-later-commits");
+          Format("{}; to lose them, pass --discard-later-commits", loss));
     }
     err << "Warning: " << loss << ".\n";
   } else if (archived == 0 && !error.empty()) {
@@ -239,8 +239,9 @@ StatusOr<std::string> ListOfMembers(const Survivors& survivors) {
   std::vector<std::string> pairs;
   for (const Survivor& survivor : survivors) {
     if (named.emplace(survivor.name, survivor.id).second) continue;
-    return FailedPreconditionError("two survivors are named " + survivor.name +
-                                   "; restart one with another --name");
+    return FailedPreconditionError(
+        Format("two survivors are named {}; restart one with another --name",
+               survivor.name));
   }
   for (const Survivor& survivor : survivors) {
     for (const snapshot::MemberRecord& member : survivor.members) {
@@ -270,12 +271,13 @@ Status OrderRecovery(Context& context, const Survivors& survivors,
     order.last_index = survivor.last_index;
     const Status sent = CallRecover(context, survivor.endpoint, order).status();
     if (sent.ok()) return Status::Ok();
-    return sent.WithMessage(
-        survivor.name + " did not confirm the recovery: " + sent.message() +
-        (waiting.empty()
-             ? ""
-             : ". Restart " + Join(waiting, ",") +
-                   ", whose data is unchanged, before you try again"));
+    return sent.WithMessage(Format(
+        "{} did not confirm the recovery: {}{}", survivor.name, sent.message(),
+        waiting.empty()
+            ? ""
+            : Format(
+                  ". Restart {}, whose data is unchanged, before you try again",
+                  Join(waiting, ","))));
   };
   for (const Survivor& survivor : survivors) {
     if (survivor.id == chosen.id) continue;
@@ -301,8 +303,9 @@ Status AwaitRecovery(Context& context, const Survivors& survivors,
     const bool restarted = now->recovery_id == id || now->leader != MemberId();
     if (restarted && now->history == chosen.history) {
       return FailedPreconditionError(
-          "nothing was changed, because " + chosen.name +
-          " found a leader when it restarted; see its log");
+          Format("nothing was changed, because {} found a leader when it "
+                 "restarted; see its log",
+                 chosen.name));
     }
     if (now->leader == MemberId()) continue;
     const auto missing =
@@ -314,8 +317,9 @@ Status AwaitRecovery(Context& context, const Survivors& survivors,
     if (missing == survivors.end()) return Status::Ok();
     late = missing->name;
   }
-  return UnavailableError("the recovery continues, but " + late +
-                          " is not back within --wait; see its log");
+  return UnavailableError(Format(
+      "the recovery continues, but {} is not back within --wait; see its log",
+      late));
 }
 
 // Nothing in a dry run.
@@ -324,14 +328,15 @@ StatusOr<std::optional<node::rejoin::RecoverRequest>> ConfirmRecovery(
   using Order = std::optional<node::rejoin::RecoverRequest>;
   if (!options.keep_revision && !chosen.keeps_history) {
     return FailedPreconditionError(
-        chosen.name +
-        " runs a release that discards the history when it moves the "
-        "revision ahead. Restart it with this release, or pass "
-        "--keep-revision and restart the clients that watch or cache");
+        Format("{} runs a release that discards the history when it moves the "
+               "revision ahead. Restart it with this release, or pass "
+               "--keep-revision and restart the clients that watch or cache",
+               chosen.name));
   }
   if (options.dry_run) return Order();
   if (!options.yes &&
-      !AskYesOrNo(context, "Recover the cluster from " + chosen.name + "?")) {
+      !AskYesOrNo(context,
+                  Format("Recover the cluster from {}?", chosen.name))) {
     return FailedPreconditionError(
         "not confirmed, so nothing was changed; --yes skips the question");
   }

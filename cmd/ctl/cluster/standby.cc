@@ -4,6 +4,7 @@
 #include <ostream>
 #include <string>
 
+#include "base/format.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/live/interrupts.h"
@@ -53,16 +54,16 @@ line::Outcome PromoteStandby(Context& context,
   StatusOr<node::PromoteResponse> response = CallPromote(context, options);
   if (response.status().code() == Code::kUnimplemented) {
     return FailedPreconditionError(
-        endpoint + " is not a standby: it runs without --standby-of");
+        Format("{} is not a standby: it runs without --standby-of", endpoint));
   }
   RETURN_IF_ERROR(response.status());
   const std::string first_remarks = response->remarks;
   while (!response.ok() || !response->promoted) {
     if (!patience.Pause()) {
       return UnavailableError(
-          "the promotion of " + endpoint +
-          " has begun, but has not finished within --wait; see its log. It "
-          "continues, also after a restart");
+          Format("the promotion of {} has begun, but has not finished within "
+                 "--wait; see its log. It continues, also after a restart",
+                 endpoint));
     }
     response = CallPromote(context, options);
     if (IsRefusal(response.status())) return response.status();

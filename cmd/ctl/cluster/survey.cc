@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/patience.h"
 #include "node/stats/status_extension.h"
@@ -72,7 +73,7 @@ std::string ProblemIn(const Probe& probe) {
   if (probe.extension.awaits_vote) return "it has not received its vote yet";
   if (probe.extension.disk_full) return "its disk is full";
   const std::string self =
-      "memberID:" + std::to_string(probe.status.header().member_id()) + " ";
+      Format("memberID:{} ", probe.status.header().member_id());
   for (const std::string& error : probe.status.errors()) {
     if (error.starts_with(self) && error.contains("CORRUPT")) {
       return "it has raised the CORRUPT alarm";
@@ -101,7 +102,7 @@ std::string WhyUnreachable(const etcdserverpb::Member& member,
   if (member.clienturls().empty()) return "it has not started";
   const Probe& probe = probes.at(member.clienturls(0));
   if (!probe.error.ok()) return probe.error.message();
-  return "another member responds at its client URL " + probe.endpoint;
+  return Format("another member responds at its client URL {}", probe.endpoint);
 }
 
 // Records a successful probe. Returns false if it adds nothing.
@@ -215,7 +216,7 @@ std::string Survey::Problems(const Ids& except) const {
   std::string text;
   for (const MemberHealth& one : members) {
     if (one.problem.empty() || except.contains(one.id())) continue;
-    text += "; " + LabelOf(one.member) + ": " + one.problem;
+    text += Format("; {}: {}", LabelOf(one.member), one.problem);
   }
   return text;
 }
@@ -244,10 +245,10 @@ StatusOr<Survey> TakeSurvey(Context& context) {
 Status TransferLeadership(Context& context, const Survey& survey,
                           const MemberHealth& to) {
   const MemberHealth& leader = *survey.Find(survey.leader);
-  const std::string what = "cannot move leadership from " +
-                           LabelOf(leader.member) + " to " + LabelOf(to.member);
+  const std::string what = Format("cannot move leadership from {} to {}",
+                                  LabelOf(leader.member), LabelOf(to.member));
   if (leader.endpoint.empty()) {
-    return UnavailableError(what + ": " + leader.problem);
+    return UnavailableError(Format("{}: {}", what, leader.problem));
   }
   etcdserverpb::MoveLeaderRequest request;
   request.set_targetid(to.id());
@@ -262,8 +263,8 @@ StatusOr<bool> WantsJson(const Context& context) {
   if (format == OutputFormat::kJson || format == OutputFormat::kPlain)
     return true;
   if (format == OutputFormat::kSimple) return false;
-  return InvalidArgumentError(context.command->path() +
-                              " prints only -w simple, json or plain");
+  return InvalidArgumentError(Format("{} prints only -w simple, json or plain",
+                                     context.command->path()));
 }
 
 void AddMemberFields(const etcdserverpb::Member& member, JsonWriter* json) {

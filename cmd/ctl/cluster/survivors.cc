@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/format.h"
 #include "cmd/ctl/live/patience.h"
 
 namespace strata::ctl {
@@ -25,9 +26,9 @@ bool AreOfOneCluster(const Survivor& a, const Survivor& b) {
 }
 
 std::string DataText(const Survivor& survivor) {
-  return survivor.name + " has " +
-         (survivor.data ? survivor.data->Text()
-                        : "revision " + std::to_string(survivor.revision));
+  return Format("{} has {}", survivor.name,
+                survivor.data ? survivor.data->Text()
+                              : Format("revision {}", survivor.revision));
 }
 
 // Adds the client URLs of the members that `survivor` is connected to. Stored
@@ -72,9 +73,9 @@ StatusOr<std::vector<Survivor>> FindSurvivors(Context& context) {
     if (IsRefusal(survivor.status())) return survivor.status();
     if (survivor.status().code() == Code::kUnimplemented) {
       return FailedPreconditionError(
-          endpoints[i] +
-          " runs etcd, an older Strata, or has no peer port; stop it, or use "
-          "--force-new-cluster (docs/recovery.md)");
+          Format("{} runs etcd, an older Strata, or has no peer port; stop it, "
+                 "or use --force-new-cluster (docs/recovery.md)",
+                 endpoints[i]));
     }
     if (!survivor.ok()) {
       *context.err << "Warning: no response from " << endpoints[i] << " ("
@@ -83,10 +84,10 @@ StatusOr<std::vector<Survivor>> FindSurvivors(Context& context) {
     }
     for (const Survivor& other : found) {
       if (AreOfOneCluster(other, *survivor)) continue;
-      return FailedPreconditionError(
-          other.endpoint + " and " + endpoints[i] +
-          " belong to different clusters; pass the members of only one. " +
-          DataText(other) + ", and " + DataText(*survivor));
+      return FailedPreconditionError(Format(
+          "{} and {} belong to different clusters; pass the members of only "
+          "one. {}, and {}",
+          other.endpoint, endpoints[i], DataText(other), DataText(*survivor)));
     }
     if (std::ranges::count(found, survivor->id, &Survivor::id) > 0) continue;
     AddConnected(*survivor, &endpoints);

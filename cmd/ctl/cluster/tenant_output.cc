@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "base/cli/columns.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "cmd/ctl/output/text.h"
 
@@ -80,9 +81,9 @@ std::string LimitText(const node::CallerLimits& limit) {
       {{limit.requests_per_second,
         text::Counted(limit.requests_per_second, "request") + "/s"},
        {limit.written_bytes_per_second,
-        HumanBytes(limit.written_bytes_per_second) + "/s written"},
+        Format("{}/s written", HumanBytes(limit.written_bytes_per_second))},
        {limit.read_bytes_per_second,
-        HumanBytes(limit.read_bytes_per_second) + "/s read"},
+        Format("{}/s read", HumanBytes(limit.read_bytes_per_second))},
        {limit.watchers, text::Counted(limit.watchers, "watcher")},
        {limit.leases, text::Counted(limit.leases, "lease")}},
       limit.report_only);

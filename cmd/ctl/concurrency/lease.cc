@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/cli/numbers.h"
+#include "base/format.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/live/inbox.h"
@@ -23,9 +24,8 @@ line::Outcome ReadLease(const Context& context, const std::string& needs,
   if (context.arguments.size() != 1) return line::Outcome::BadArguments(needs);
   const auto id = line::ParseInt(context.arguments[0], 16);
   if (!id.ok()) {
-    return line::Outcome::BadArguments("bad lease ID arg (" +
-                                       id.status().message() +
-                                       "), expecting ID in Hex");
+    return line::Outcome::BadArguments(Format(
+        "bad lease ID arg ({}), expecting ID in Hex", id.status().message()));
   }
   *lease = *id;
   return {};
@@ -42,16 +42,16 @@ line::Outcome Grant(Context& context) {
   }
   const auto ttl = line::ParseInt(context.arguments[0], 10);
   if (!ttl.ok()) {
-    return line::Outcome::BadArguments("bad TTL (" + ttl.status().message() +
-                                       ")");
+    return line::Outcome::BadArguments(
+        Format("bad TTL ({})", ttl.status().message()));
   }
   etcdserverpb::LeaseGrantRequest request;
   request.set_ttl(*ttl);
   const auto answer = Call<etcdserverpb::LeaseGrantResponse>(
       context, "/etcdserverpb.Lease/LeaseGrant", request);
   if (answer.ok()) return context.output->Grant(*answer);
-  return answer.status().WithMessage("failed to grant lease (" +
-                                     answer.status().message() + ")");
+  return answer.status().WithMessage(
+      Format("failed to grant lease ({})", answer.status().message()));
 }
 
 line::Outcome Revoke(Context& context) {
@@ -64,8 +64,8 @@ line::Outcome Revoke(Context& context) {
   const auto answer = Call<etcdserverpb::LeaseRevokeResponse>(
       context, "/etcdserverpb.Lease/LeaseRevoke", request);
   if (answer.ok()) return context.output->Revoke(lease, *answer);
-  return answer.status().WithMessage("failed to revoke lease (" +
-                                     answer.status().message() + ")");
+  return answer.status().WithMessage(
+      Format("failed to revoke lease ({})", answer.status().message()));
 }
 
 line::Outcome TimeToLive(Context& context, bool keys) {
@@ -128,7 +128,8 @@ line::Outcome KeepAlive(Context& context, bool once) {
     context.out->flush();
   }
   if (context.output->options().format == OutputFormat::kSimple) {
-    context.output->Say("lease " + LeaseText(lease) + " expired or revoked.");
+    context.output->Say(
+        Format("lease {} expired or revoked.", LeaseText(lease)));
   }
   return {};
 }

@@ -2,6 +2,7 @@
 
 #include "base/cli/numbers.h"
 #include "base/cli/point_in_time.h"
+#include "base/format.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "engine/stamp.h"
@@ -17,7 +18,7 @@ line::Outcome CompactTo(Context& context, int64_t revision, bool physical) {
   const auto answer = Call<etcdserverpb::CompactionResponse>(
       context, "/etcdserverpb.KV/Compact", request);
   if (!answer.ok()) return answer.status();
-  context.output->Say("compacted revision " + std::to_string(revision));
+  context.output->Say(Format("compacted revision {}", revision));
   return {};
 }
 
@@ -29,7 +30,8 @@ line::Outcome CompactBefore(Context& context, Timestamp time, bool physical) {
                               ? CompactTo(context, revision->value(), physical)
                               : AsEtcdctl(revision.status());
   if (outcome.status().reason() != Reason::kCompacted) return outcome;
-  context.output->Say("no history is older than " + text::LocalTimeText(time));
+  context.output->Say(
+      Format("no history is older than {}", text::LocalTimeText(time)));
   return {};
 }
 

@@ -1,5 +1,6 @@
 #include <memory>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
@@ -82,8 +83,9 @@ Status ReportGaps(Context& context, const Db& db, const RangeRequest& request,
       history::GapsAt(db, revision), KeyBounds::Of(range), nullptr, note)));
   if (!partial) return Status::Ok();
   return errors::Compacted().WithMessage(
-      "the result is incomplete: for the keys in the notes, revision " +
-      std::to_string(revision.value()) + " has been compacted");
+      Format("the result is incomplete: for the keys in the notes, revision {} "
+             "has been compacted",
+             revision));
 }
 
 // Prints a note if the request's keys did not exist at `revision`, where 0
@@ -223,13 +225,14 @@ StatusOr<std::string> ReadManifest(Context& context, Db* db,
   const auto found = view.Get(key);
   RETURN_IF_ERROR(history::ShowingHint(found.status()));
   if (!*found) {
-    return NotFoundError(Quoted(key) + " did not exist at revision " +
-                         std::to_string(view.revision().value()) +
-                         "; `history` lists its revisions for --at");
+    return NotFoundError(
+        Format("{} did not exist at revision {}; `history` lists its revisions "
+               "for --at",
+               Quoted(key), view.revision()));
   }
   const auto manifest = readable::ManifestOf((**found)->value);
-  RETURN_IF_ERROR(manifest.status().WithContext("cannot print " + Quoted(key) +
-                                                " as a manifest"));
+  RETURN_IF_ERROR(manifest.status().WithContext(
+      Format("cannot print {} as a manifest", Quoted(key))));
   for (const std::string& field : manifest->omitted)
     *context.err << "Warning: the manifest lacks the field " << field
                  << ", which is newer than this build\n";

@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 
+#include "base/format.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/past_source.h"
@@ -27,9 +28,10 @@ line::Outcome ShowFrom(Context& context, const PastSource& source,
   } else if (format == OutputFormat::kPlain) {
     screen.format = history::OutputFormat::kPlainJson;
   } else if (format != OutputFormat::kSimple) {
-    return {InvalidArgumentError(context.command->name() +
-                                 " prints only -w simple, json or plain"),
-            line::Exit::kBadFeature};
+    return {
+        InvalidArgumentError(Format("{} prints only -w simple, json or plain",
+                                    context.command->name())),
+        line::Exit::kBadFeature};
   }
   return source.Read(context, [&](Db* db, const auto& interrupted) {
     screen.interrupted = &interrupted;
@@ -49,10 +51,10 @@ line::Outcome ShowForKeys(Context& context, const PastSource& source,
     return line::Outcome::BadArguments(history::kKeyWithPrefixError);
   } else if (context.arguments.size() > 1) {
     return line::Outcome::BadArguments(
-        context.command->name() + " takes at most one key" +
-        (context.command->flags.Find("namespace") != nullptr
-             ? "; KIND NAME needs --namespace or --kubernetes"
-             : ""));
+        Format("{} takes at most one key{}", context.command->name(),
+               context.command->flags.Find("namespace") != nullptr
+                   ? "; KIND NAME needs --namespace or --kubernetes"
+                   : ""));
   } else if (!context.arguments.empty()) {
     keys->key = context.arguments[0];
   }

@@ -7,6 +7,7 @@
 
 #include "base/cli/numbers.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 
 namespace strata::ctl {
 namespace {
@@ -45,10 +46,11 @@ const Value* FindWord(const std::pair<std::string_view, Value> (&words)[kCount],
 
 line::Outcome SetOrder(const GetOptions& options, RangeRequest* request) {
   const auto* const order = FindWord(kOrders, options.order);
-  if (order == nullptr) return BadFeature("bad sort order " + options.order);
+  if (order == nullptr)
+    return BadFeature(Format("bad sort order {}", options.order));
   const auto* const target = FindWord(kSortTargets, options.sort_by);
   if (target == nullptr) {
-    return BadFeature("bad sort target " + options.sort_by);
+    return BadFeature(Format("bad sort target {}", options.sort_by));
   }
   request->set_sort_target(*target);
   // Keys come in this order anyway, and the server need not sort them.
@@ -60,8 +62,8 @@ line::Outcome SetOrder(const GetOptions& options, RangeRequest* request) {
 
 line::Outcome SetRevisions(const GetOptions& options, RangeRequest* request) {
   const auto wrong = [](const std::string& what, int64_t min, int64_t max) {
-    return BadFeature("getMin" + what + "(=" + std::to_string(min) +
-                      ") > getMax" + what + "(=" + std::to_string(max) + ")");
+    return BadFeature(
+        Format("getMin{}(={}) > getMax{}(={})", what, min, what, max));
   };
   const int64_t min_create = options.min_create_revision;
   const int64_t max_create = options.max_create_revision;
@@ -175,8 +177,8 @@ line::Outcome MakeGet(const GetOptions& options,
         "choose one");
   }
   if (options.consistency != "l" && options.consistency != "s") {
-    return BadFeature("unknown consistency flag \"" + options.consistency +
-                      "\"");
+    return BadFeature(
+        Format("unknown consistency flag \"{}\"", options.consistency));
   }
   if (arguments.size() > 1 && (options.prefix || options.from_key)) {
     return line::Outcome::BadArguments(kTooMany);
@@ -212,8 +214,8 @@ line::Outcome MakePut(const PutOptions& options,
   }
   const auto lease = line::ParseInt(options.lease, 16);
   if (!lease.ok()) {
-    return line::Outcome::BadArguments(
-        "bad lease ID (" + lease.status().message() + "), expecting ID in Hex");
+    return line::Outcome::BadArguments(Format(
+        "bad lease ID ({}), expecting ID in Hex", lease.status().message()));
   }
   request->set_lease(*lease);
   request->set_prev_kv(options.prev_kv);

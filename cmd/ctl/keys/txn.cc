@@ -10,6 +10,7 @@
 
 #include "base/cli/encoding.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/ttl.h"
@@ -58,10 +59,10 @@ class TxnReader {
     if (in_ == &std::cin && !StdinEnds()) return {};
     if (!(*in_ >> std::ws).good()) return {};
     return {InvalidArgumentError(
-                "more text follows line " + std::to_string(lines_) +
-                ", the third empty line, which ends the transaction, so "
-                "nothing was executed. Put exactly one empty line after each "
-                "block"),
+                Format("more text follows line {}, the third empty line, which "
+                       "ends the transaction, so nothing was executed. Put "
+                       "exactly one empty line after each block",
+                       lines_)),
             line::Exit::kInvalidInput};
   }
 
@@ -85,11 +86,12 @@ class TxnReader {
       // Input that ends early may have been cut off, so it is not executed.
       if (!std::getline(*in_, line) || in_->eof()) {
         return WithHint(
-            line, {InvalidArgumentError(
-                       "EOF: an empty line is missing after the " + block +
-                       ", so nothing was executed. Each of the "
-                       "three blocks ends with an empty line"),
-                   line::Exit::kInvalidInput});
+            line,
+            {InvalidArgumentError(Format(
+                 "EOF: an empty line is missing after the {}, so nothing was "
+                 "executed. Each of the three blocks ends with an empty line",
+                 block)),
+             line::Exit::kInvalidInput});
       }
       if (lines_++ == 0 && line.starts_with(text::kUtf8ByteOrderMark)) {
         line.erase(0, text::kUtf8ByteOrderMark.size());
@@ -105,9 +107,9 @@ class TxnReader {
                                 const line::Outcome& failure) {
     const std::string hint(text::HiddenMistake(line));
     if (hint.empty()) return failure;
-    return {
-        InvalidArgumentError(failure.status().message() + "; the line " + hint),
-        static_cast<line::Exit>(failure.exit_code())};
+    return {InvalidArgumentError(
+                Format("{}; the line {}", failure.status().message(), hint)),
+            static_cast<line::Exit>(failure.exit_code())};
   }
 
   Context& context_;

@@ -5,6 +5,7 @@
 
 #include "base/cli/numbers.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -152,7 +153,7 @@ bool EndsWithComment(const std::string& line,
 }
 
 Status Malformed(const std::string& line, const std::string& why) {
-  return InvalidArgumentError("malformed comparison: " + line + why);
+  return InvalidArgumentError(Format("malformed comparison: {}{}", line, why));
 }
 
 }  // namespace
@@ -213,7 +214,8 @@ StatusOr<Compare> ParseCompare(const std::string& line) {
   std::string_view rest = std::string_view(line).substr(parenthesis + 1);
   const auto key = TakeOperand(&rest, /*bare=*/"");
   if (!key.ok() || !rest.starts_with(')')) {
-    return Malformed(line, "; put the key in quotes: " + name + "(\"key\")");
+    return Malformed(line,
+                     Format("; put the key in quotes: {}(\"key\")", name));
   }
   rest.remove_prefix(1);
   SkipBlanks(&rest);
@@ -222,8 +224,11 @@ StatusOr<Compare> ParseCompare(const std::string& line) {
   const auto value = TakeOperand(
       &rest, name == "lease" ? "0123456789abcdefABCDEF" : "-0123456789");
   if (operation.empty() || !value.ok() || !(rest.empty() || IsComment(rest))) {
-    return Malformed(line, "; expected one comparison with a quoted value: " +
-                               name + "(" + Quoted(*key) + ") = \"value\"");
+    return Malformed(
+        line,
+        Format(
+            "; expected one comparison with a quoted value: {}({}) = \"value\"",
+            name, Quoted(*key)));
   }
   Compare compare;
   compare.set_key(*key);
@@ -232,7 +237,7 @@ StatusOr<Compare> ParseCompare(const std::string& line) {
     if (each.names[0] == name || each.names[1] == name) target = &each;
   }
   if (target == nullptr) {
-    return Malformed(line, " (unknown target " + name + ")");
+    return Malformed(line, Format(" (unknown target {})", name));
   }
   compare.set_target(target->target);
   bool known = false;
@@ -242,10 +247,11 @@ StatusOr<Compare> ParseCompare(const std::string& line) {
     known = true;
   }
   if (!known) {
-    return Malformed(line, " (" + operation + " is not one of = != > <)");
+    return Malformed(line, Format(" ({} is not one of = != > <)", operation));
   }
   if (!SetValue(*value, &compare).ok()) {
-    return InvalidArgumentError("invalid txn compare request: " + line);
+    return InvalidArgumentError(
+        Format("invalid txn compare request: {}", line));
   }
   return compare;
 }
@@ -253,7 +259,7 @@ StatusOr<Compare> ParseCompare(const std::string& line) {
 line::Outcome ParseOperation(const std::string& line,
                              etcdserverpb::RequestOp* op) {
   const auto invalid = [&line](const std::string& what) -> line::Outcome {
-    return {InvalidArgumentError("invalid txn " + what + ": " + line),
+    return {InvalidArgumentError(Format("invalid txn {}: {}", what, line)),
             line::Exit::kInvalidInput};
   };
   const auto words = SplitWords(line);
@@ -272,9 +278,9 @@ line::Outcome ParseOperation(const std::string& line,
   if (parsed.arguments.size() > 2 && name != "del" &&
       !EndsWithComment(line, parsed.arguments)) {
     return line::Outcome::BadArguments(
-        "too many arguments: " + line +
-        "; put quotes around a key or value that "
-        "has spaces");
+        Format("too many arguments: {}; put quotes around a key or value that "
+               "has spaces",
+               line));
   }
   if (name == "get") {
     return MakeGet(get, parsed.arguments, op->mutable_request_range());

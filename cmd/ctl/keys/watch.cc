@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "cmd/ctl/command.h"
@@ -173,8 +174,8 @@ line::Outcome Watch(Context& context, const WatchOptions& options) {
   const WatchVariables variables = VariablesOf(context);
   if (variables.key.empty() && !variables.range_end.empty()) {
     return line::Outcome::BadArguments(
-        "ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END=" +
-        Quoted(variables.range_end));
+        Format("ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END={}",
+               Quoted(variables.range_end)));
   }
   if (options.interactive) return WatchLines(context);
   auto words = ReadWatchWords(options, variables, context.arguments,

@@ -2,13 +2,14 @@
 
 #include <utility>
 
+#include "base/format.h"
 #include "cmd/ctl/keys/requests.h"
 
 namespace strata::ctl {
 namespace {
 
 Status BadNumber(const std::string& why) {
-  return InvalidArgumentError("bad number of arguments" + why);
+  return InvalidArgumentError(Format("bad number of arguments{}", why));
 }
 
 }  // namespace

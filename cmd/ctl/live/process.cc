@@ -13,6 +13,7 @@
 #include <system_error>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/text.h"
 
 namespace strata::ctl {
@@ -49,12 +50,13 @@ std::vector<std::string> Environment(
 
 line::Outcome Ended(int state) {
   if (WIFSIGNALED(state)) {
-    const std::string message = "signal: " + Lower(strsignal(WTERMSIG(state)));
+    const std::string message =
+        Format("signal: {}", Lower(strsignal(WTERMSIG(state))));
     return {Status(Code::kAborted, message), static_cast<line::Exit>(255)};
   }
   const int code = WEXITSTATUS(state);
   if (code == 0) return {};
-  return {Status(Code::kAborted, "exit status " + std::to_string(code)),
+  return {Status(Code::kAborted, Format("exit status {}", code)),
           static_cast<line::Exit>(code)};
 }
 
@@ -102,12 +104,13 @@ line::Outcome RunProgram(
   posix_spawn_file_actions_destroy(&files);
   if (error == ENOENT) {
     const bool path = words[0].contains('/');
-    return path ? NotFoundError("fork/exec " + words[0] +
-                                ": no such file or directory")
-                : NotFoundError("exec: " + Quoted(words[0]) +
-                                ": executable file not found in $PATH");
+    return path ? NotFoundError(Format(
+                      "fork/exec {}: no such file or directory", words[0]))
+                : NotFoundError(
+                      Format("exec: {}: executable file not found in $PATH",
+                             Quoted(words[0])));
   }
-  if (error != 0) return ErrnoError("fork/exec " + words[0], error);
+  if (error != 0) return ErrnoError(Format("fork/exec {}", words[0]), error);
   AwaitEnd(child, stop);
   int state = 0;
   while (waitpid(child, &state, 0) < 0) {

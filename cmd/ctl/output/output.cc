@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "cmd/ctl/output/formats.h"
 
 namespace strata::ctl {
@@ -77,8 +78,8 @@ void Output::PrintValuesOnly() {
 }
 
 Status Output::Refuse() {
-  return Refuse(std::string(NameOf(options_.format)) +
-                " not supported as output format");
+  return Refuse(
+      Format("{} not supported as output format", NameOf(options_.format)));
 }
 
 Status Output::Refuse(std::string words) {

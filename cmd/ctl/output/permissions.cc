@@ -1,5 +1,6 @@
 #include "cmd/ctl/output/permissions.h"
 
+#include "base/format.h"
 #include "base/strings.h"
 
 namespace strata::ctl {
@@ -13,15 +14,15 @@ std::string Line(const authpb::Permission& permission, Release release) {
   if (range_end.empty()) return "\t" + key + "\n";
   std::string line = "\t" + RangeText(key, range_end);
   const bool named = !key.empty() || release < Release::k3_6;
-  if (named && PrefixEnd(key) == range_end) line += " (prefix " + key + ")";
+  if (named && PrefixEnd(key) == range_end) line += Format(" (prefix {})", key);
   return line + "\n";
 }
 
 }  // namespace
 
 std::string RangeText(std::string_view key, std::string_view range_end) {
-  std::string text = "[" + std::string(key) + ", ";
-  if (range_end == kOpenEnd) return text + "<open ended>";
+  std::string text = Format("[{}, ", key);
+  if (range_end == kOpenEnd) return Format("{}<open ended>", text);
   return text + std::string(range_end) + ")";
 }
 
@@ -39,8 +40,7 @@ std::string PermissionsText(std::string_view role,
   if (role == "root" && answer.perm().empty() && release >= Release::k3_6) {
     reads = writes = "\t" + RangeText("", kOpenEnd) + "\n";
   }
-  return "Role " + std::string(role) + "\nKV Read:\n" + reads + "KV Write:\n" +
-         writes;
+  return Format("Role {}\nKV Read:\n{}KV Write:\n{}", role, reads, writes);
 }
 
 }  // namespace strata::ctl

@@ -7,6 +7,8 @@
 #include <memory>
 #include <string_view>
 
+#include "base/format.h"
+
 namespace strata::ctl {
 namespace {
 
@@ -46,9 +48,10 @@ StatusOr<rpc::x509::KeyPair> CertDirectory::ReadAuthority() const {
   const std::string key_file = KeyFile(kAuthority);
   for (const std::string& file : {cert_file, key_file}) {
     if (env_->Exists(file)) continue;
-    return NotFoundError(file +
-                         " is missing; signing needs the CA's certificate and "
-                         "key in the directory of --dir");
+    return NotFoundError(
+        Format("{} is missing; signing needs the CA's certificate and key in "
+               "the directory of --dir",
+               file));
   }
   ASSIGN_OR_RETURN(const std::string cert,
                    ReadFile(env_, cert_file, kMaxPemBytes));
@@ -57,9 +60,10 @@ StatusOr<rpc::x509::KeyPair> CertDirectory::ReadAuthority() const {
   ASSIGN_OR_RETURN(rpc::x509::KeyPair pair,
                    rpc::x509::ReadKeyPair({cert_file, cert}, {key_file, key}));
   if (X509_check_ca(pair.chain.all.front().get()) == 0) {
-    return InvalidArgumentError(cert_file +
-                                " is not a CA's certificate: it needs "
-                                "basicConstraints=CA:TRUE and keyCertSign");
+    return InvalidArgumentError(
+        Format("{} is not a CA's certificate: it needs "
+               "basicConstraints=CA:TRUE and keyCertSign",
+               cert_file));
   }
   return pair;
 }
@@ -68,9 +72,9 @@ Status CertDirectory::CheckUnused(const std::string& name) const {
   for (const std::string& file : {CertFile(name), KeyFile(name)}) {
     if (!env_->Exists(file)) continue;
     return Status(Code::kAlreadyExists,
-                  file + " exists; to extend it, use \"certs renew " + name +
-                      "\"; to replace it, first move " + name + ".crt and " +
-                      name + ".key away");
+                  Format("{} exists; to extend it, use \"certs renew {}\"; to "
+                         "replace it, first move {}.crt and {}.key away",
+                         file, name, name, name));
   }
   return Status::Ok();
 }
@@ -90,7 +94,7 @@ Status CertDirectory::MakePublic(const std::string& path) const {
   if (env_ != Env::Posix() || chmod(path.c_str(), 0644) == 0) {
     return Status::Ok();
   }
-  return ErrnoError("chmod " + path, errno);
+  return ErrnoError(Format("chmod {}", path), errno);
 }
 
 Status CertDirectory::Create(const std::string& name,

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "cmd/ctl/command.h"
@@ -46,17 +47,19 @@ Status CheckCommonName(const std::string& name) {
       ToUtf8(name) == name && std::ranges::none_of(name, control)) {
     return Status::Ok();
   }
-  return InvalidArgumentError("the common name " + Quoted(name) +
-                              " must be 1 to 64 bytes of printable UTF-8");
+  return InvalidArgumentError(
+      Format("the common name {} must be 1 to 64 bytes of printable UTF-8",
+             Quoted(name)));
 }
 
 Status CheckFileStem(const std::string& name) {
   if (!name.empty() && !name.starts_with('.') && !name.contains('/')) {
     return Status::Ok();
   }
-  return InvalidArgumentError("the name " + Quoted(name) +
-                              " is used for files, so it must not be empty, "
-                              "begin with a dot or contain a slash");
+  return InvalidArgumentError(
+      Format("the name {} is used for files, so it must not be empty, begin "
+             "with a dot or contain a slash",
+             Quoted(name)));
 }
 
 std::string DateOf(const X509* certificate) {
@@ -115,7 +118,8 @@ class Certs {
     }
     const std::string& name = arguments_[0];
     if (name == kMemberCommonName) {
-      return line::Outcome::BadArguments(name + " is reserved for members");
+      return line::Outcome::BadArguments(
+          Format("{} is reserved for members", name));
     }
     line::Outcome outcome =
         Create(name, {.role = x509::Role::kClient, .common_name = name});
@@ -161,8 +165,8 @@ class Certs {
     }
     ASSIGN_OR_RETURN(const std::vector<std::string> names, directory_.Names());
     if (names.empty()) {
-      return NotFoundError("there are no certificates in " +
-                           options_.directory);
+      return NotFoundError(
+          Format("there are no certificates in {}", options_.directory));
     }
     std::vector<Row> rows;
     for (const std::string& name : names) {
@@ -209,8 +213,8 @@ class Certs {
     const std::string file = directory_.CertFile(kCa);
     const x509::Expiry limit = x509::ExpiryOf(ca.chain.all.front().get(), file);
     if (limit.seconds <= now_) {
-      return FailedPreconditionError(file + " expired at " + limit.time +
-                                     "; first run \"certs renew ca\"");
+      return FailedPreconditionError(Format(
+          "{} expired at {}; first run \"certs renew ca\"", file, limit.time));
     }
     x509::Validity validity = Days(kLeafDays);
     if (validity.until > limit.seconds) {
@@ -231,7 +235,7 @@ class Certs {
     *context_.out << "Created " << directory_.CertFile(name) << " and "
                   << directory_.KeyFile(name) << ", valid until "
                   << DateOf(certificate)
-                  << (hosts.empty() ? "" : " for " + hosts) << "\n";
+                  << (hosts.empty() ? "" : Format(" for {}", hosts)) << "\n";
     return Status::Ok();
   }
 
@@ -266,10 +270,12 @@ class Certs {
 
   StatusOr<std::string> Renewed(const std::string& name,
                                 const x509::KeyPair& ca) const {
-    const std::string what = "cannot renew " + directory_.CertFile(name);
+    const std::string what =
+        Format("cannot renew {}", directory_.CertFile(name));
     ASSIGN_OR_RETURN(const auto old, directory_.Read(name));
     if (old.all.size() > 1) {
-      return InvalidArgumentError(what + ": it holds several certificates");
+      return InvalidArgumentError(
+          Format("{}: it holds several certificates", what));
     }
     ASSIGN_OR_RETURN(const x509::Validity validity,
                      name == kCa ? Days(kCaDays) : LeafValidity(ca));

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
@@ -58,9 +59,9 @@ line::Outcome CheckEmpty(Context& context, const std::string& prefix) {
       context, "/etcdserverpb.KV/Range", request);
   if (!answer.ok()) return answer.status();
   if (answer->kvs().empty()) return {};
-  return {FailedPreconditionError("prefix " + Quoted(prefix) +
-                                  " has keys. Delete with '" + context.program +
-                                  " del --prefix " + prefix + "' first"),
+  return {FailedPreconditionError(Format(
+              "prefix {} has keys. Delete with '{} del --prefix {}' first",
+              Quoted(prefix), context.program, prefix)),
           line::Exit::kInvalidInput};
 }
 
@@ -160,22 +161,22 @@ line::Outcome Judge(Context& context, const LoadResult& result,
     failed = failed || !good;
   };
   const std::string rate =
-      std::to_string(static_cast<uint64_t>(result.per_second()) + 1) +
-      " writes/s";
+      Format("{} writes/s", static_cast<uint64_t>(result.per_second()) + 1);
   say(result.per_second() > 0.9 * static_cast<double>(workload.per_second),
-      "Throughput is " + rate, "FAIL: Throughput too low: " + rate);
+      Format("Throughput is {}", rate),
+      Format("FAIL: Throughput too low: {}", rate));
   const std::string slowest = SecondsText(result.slowest_s);
-  say(result.slowest_s <= 0.5, "Slowest request took " + slowest,
-      "Slowest request took too long: " + slowest);
+  say(result.slowest_s <= 0.5, Format("Slowest request took {}", slowest),
+      Format("Slowest request took too long: {}", slowest));
   const std::string deviation = SecondsText(result.deviation_s);
-  say(result.deviation_s <= 0.1, "Stddev is " + deviation,
-      "Stddev too high: " + deviation);
+  say(result.deviation_s <= 0.1, Format("Stddev is {}", deviation),
+      Format("Stddev too high: {}", deviation));
   *context.out << (failed ? "FAIL" : "PASS") << "\n";
   return failed ? line::Outcome::Silently(1) : line::Outcome();
 }
 
 line::Outcome UnknownLoad(const std::string& load) {
-  return {InvalidArgumentError("unknown load option " + load),
+  return {InvalidArgumentError(Format("unknown load option {}", load)),
           line::Exit::kBadFeature};
 }
 

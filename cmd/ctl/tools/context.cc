@@ -1,5 +1,6 @@
 #include <string>
 
+#include "base/format.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 
@@ -31,8 +32,8 @@ line::Outcome Use(Context& context) {
   const std::string name =
       context.arguments.empty() ? "" : context.arguments[0];
   if (!name.empty() && context.contexts.Find(name) == nullptr) {
-    return NotFoundError("there is no context " + name + " in " +
-                         context.contexts.path);
+    return NotFoundError(
+        Format("there is no context {} in {}", name, context.contexts.path));
   }
   return UseContext(context.env, context.contexts, name);
 }

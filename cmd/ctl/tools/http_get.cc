@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/format.h"
 #include "rpc/channel/http2_connector.h"
 #include "rpc/http/client.h"
 #include "rpc/net/endpoint.h"
@@ -36,9 +37,9 @@ StatusOr<std::string> HttpGet(const ClientOptions& client,
     return std::move(response->body);
   }
   return UnavailableError(
-      endpoint + path + ": " +
-      (response.ok() ? "HTTP status " + std::to_string(response->status)
-                     : response.status().message()));
+      Format("{}{}: {}", endpoint, path,
+             response.ok() ? Format("HTTP status {}", response->status)
+                           : response.status().message()));
 }
 
 double SumOfMetric(const std::string& text, const std::string& name) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/logger.h"
 #include "base/posix/owner.h"
 #include "cmd/ctl/commands.h"
@@ -21,8 +22,8 @@ line::Outcome ShowStatus(Context& context) {
         "snapshot status requires exactly one argument");
   }
   if (!context.env->Exists(context.arguments[0])) {
-    return NotFoundError("stat " + context.arguments[0] +
-                         ": no such file or directory");
+    return NotFoundError(
+        Format("stat {}: no such file or directory", context.arguments[0]));
   }
   std::vector<std::string> words = {"snapshot", "status",
                                     "--etcdutl-release=3.5"};

@@ -2,6 +2,7 @@
 #include <optional>
 #include <string>
 
+#include "base/format.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/output/text.h"
@@ -70,9 +71,9 @@ line::Outcome SaveSnapshot(Context& context) {
     return line::Outcome::BadArguments("snapshot save expects one argument");
   }
   if (context.client.endpoints.size() != 1) {
-    return Failed(InvalidArgumentError(
-        "snapshot must be requested to one selected node, not multiple " +
-        ListText(context.client.endpoints)));
+    return Failed(InvalidArgumentError(Format(
+        "snapshot must be requested to one selected node, not multiple {}",
+        ListText(context.client.endpoints))));
   }
   const std::string& path = context.arguments[0];
   const Status current = CheckMemberIsCurrent(context);
@@ -85,16 +86,15 @@ line::Outcome SaveSnapshot(Context& context) {
   const auto version = SaveTo(context, file);
   if (!version.ok()) return Failed(version.status());
   if (!current.ok()) {
-    return Failed(current.WithMessage(
+    return Failed(current.WithMessage(Format(
         "the member may lack acknowledged writes, because it cannot confirm "
-        "that it is current: " +
-        current.message() + ". Its snapshot was saved as " + file +
-        " instead; save another member's, or use that file if the cluster is "
-        "lost"));
+        "that it is current: {}. Its snapshot was saved as {} instead; save "
+        "another member's, or use that file if the cluster is lost",
+        current.message(), file)));
   }
-  context.output->Say("Snapshot saved at " + path);
+  context.output->Say(Format("Snapshot saved at {}", path));
   if (context.output->options().release >= Release::k3_6 && !version->empty()) {
-    context.output->Say("Server version " + *version);
+    context.output->Say(Format("Server version {}", *version));
   }
   return {};
 }

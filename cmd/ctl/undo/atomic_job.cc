@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/threads.h"
 #include "library/db/undo/key_rules.h"
 
@@ -138,9 +139,10 @@ Status AtomicJob::Finish(
       Code::kAborted,
       unknown_ ? "the undo was interrupted, and its keys have changed since. "
                  "It was written whole or not at all; `history` shows which"
-               : "nothing was written, because " + why +
-                     " since the plan was made; run the undo again, or with "
-                     "--atomic=false if the writers never pause");
+               : Format("nothing was written, because {} since the plan was "
+                        "made; run the undo again, or with --atomic=false if "
+                        "the writers never pause",
+                        why));
 }
 
 }  // namespace strata::ctl::undo

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/wire.h"
 
 namespace strata::ctl::undo {
@@ -86,8 +87,8 @@ Status ChangeWriter::Flush() {
 }
 
 Status ChangeReader::Damaged(uint64_t offset) const {
-  return DataLossError(file_->path() + ": the record at offset " +
-                       std::to_string(offset) + " is damaged");
+  return DataLossError(
+      Format("{}: the record at offset {} is damaged", file_->path(), offset));
 }
 
 StatusOr<std::string_view> ChangeReader::Load(uint64_t size) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/format.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/watch_feed.h"
 #include "engine/history/history_gap.h"
@@ -75,8 +76,8 @@ StatusOr<int64_t> Cluster::VisitEvents(
     }
     if (response->compact_revision() != 0) return response->compact_revision();
     if (response->canceled()) {
-      return FailedPreconditionError("cannot watch the cluster's history: " +
-                                     response->cancel_reason());
+      return FailedPreconditionError(Format(
+          "cannot watch the cluster's history: {}", response->cancel_reason()));
     }
     for (const mvccpb::Event& event : response->events()) visit(event);
     if (response->events().empty() && response->header().revision() < until) {

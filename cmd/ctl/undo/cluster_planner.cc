@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/cli/point_in_time.h"
+#include "base/format.h"
 #include "cmd/ctl/undo/deletion.h"
 #include "cmd/ctl/undo/fingerprint.h"
 #include "cmd/ctl/undo/object_plan.h"
@@ -118,9 +119,9 @@ class ClusterPlanner {
     if (error.reason() == Reason::kAmbiguousTime ||
         error.reason() == Reason::kTimeNotRecorded ||
         error.reason() == Reason::kTimesUnsupported) {
-      return error.WithMessage(error.message() +
-                               " (pass --to REVISION or --archive URL, or "
-                               "--before-deletion)");
+      return error.WithMessage(Format(
+          "{} (pass --to REVISION or --archive URL, or --before-deletion)",
+          error.message()));
     }
     RETURN_IF_ERROR(error);
     header_.target = found->value();
@@ -156,7 +157,7 @@ class ClusterPlanner {
     }
     header_.target = point.revision.value();
     header_.origin =
-        "timeline " + point.timeline + " of " + request_.archive.url;
+        Format("timeline {} of {}", point.timeline, request_.archive.url);
     RETURN_IF_ERROR(archive_->NewPartialView(point.revision).status());
     const ChangeIterator last = archive_->Changes(
         {.after = point.revision - 1, .until = point.revision, .limit = 1});
@@ -227,20 +228,19 @@ class ClusterPlanner {
             .is_doubtful =
                 std::bind_front(&kubernetes::Related::IsDoubtful, related),
             .line = {.connection = request_.connection,
-                     .archive = archive.empty()
-                                    ? ""
-                                    : " --archive " + ShellWord(archive)}};
+                     .archive = archive.empty() ? ""
+                                                : Format(" --archive {}",
+                                                         ShellWord(archive))}};
   }
 
   Status CheckTarget() {
     if (header_.target > header_.revision &&
         (archive_ == nullptr || checks_history())) {
-      return OutOfRangeError(
-          "revision " + std::to_string(header_.target) +
-          " is in the future: the cluster is at revision " +
-          std::to_string(header_.revision) +
-          (archive_ ? "; pass --allow-foreign-archive to use the archive anyway"
-                    : ""));
+      return OutOfRangeError(Format(
+          "revision {} is in the future: the cluster is at revision {}{}",
+          header_.target, header_.revision,
+          archive_ ? "; pass --allow-foreign-archive to use the archive anyway"
+                   : ""));
     }
     if (!checks_history()) return Status::Ok();
     ASSIGN_OR_RETURN(shares_keys_, CheckSampleOfHistory(past(), now()));
@@ -263,7 +263,7 @@ class ClusterPlanner {
       if (!selection.Contains(either) && !related.Contains(before, after))
         return false;
       if (++compared % kKeysPerProgress == 0) {
-        RETURN_IF_ERROR(progress_(std::to_string(compared) + " keys compared"));
+        RETURN_IF_ERROR(progress_(Format("{} keys compared", compared)));
       }
       if (header_.only_deleted && !IsStillToComeBack(before, after))
         return false;
@@ -341,9 +341,9 @@ class ClusterPlanner {
       if (exists) continue;
       const std::string& space = selection.objects[i].space();
       header_.warnings.push_back(
-          "no object matches " +
-          ShellWord(selection.names[i % selection.names.size()]) +
-          (space.empty() ? "" : " in " + space));
+          Format("no object matches {}{}",
+                 ShellWord(selection.names[i % selection.names.size()]),
+                 space.empty() ? "" : Format(" in {}", space)));
     }
     return Status::Ok();
   }
@@ -383,42 +383,43 @@ class ClusterPlanner {
       }
       RETURN_IF_ERROR(keys.status());
     }
-    header_.warnings.push_back("no key matches " + header_.arguments +
-                               ", now or at revision " +
-                               std::to_string(header_.target));
+    header_.warnings.push_back(
+        Format("no key matches {}, now or at revision {}", header_.arguments,
+               header_.target));
     return Status::Ok();
   }
 
   // Says what to do about a foreign archive or a compacted revision.
   Status Explained(const Status& status) {
     if (status.reason() == Reason::kForeignHistory) {
-      return status.WithMessage(status.message() +
-                                "; check --archive and --timeline, and that "
-                                "--endpoints adds no namespace, or pass "
-                                "--allow-foreign-archive to use it anyway");
+      return status.WithMessage(Format(
+          "{}; check --archive and --timeline, and that --endpoints adds no "
+          "namespace, or pass --allow-foreign-archive to use it anyway",
+          status.message()));
     }
     if (status.reason() != Reason::kCompacted) {
       return status;
     }
     if (archive_ != nullptr) {
       if (cluster_.db()->NewView(now().revision).ok() && !status.hint().empty())
-        return OutOfRangeError("in the archive, " + status.hint());
+        return OutOfRangeError(Format("in the archive, {}", status.hint()));
       return OutOfRangeError(
-          "revision " + std::to_string(header_.revision) +
-          " was compacted while it was being compared; run the command again");
+          Format("revision {} was compacted while it was being compared; run "
+                 "the command again",
+                 header_.revision));
     }
-    std::string text = header_.target == 0
-                           ? status.message()
-                           : "revision " + std::to_string(header_.target) +
-                                 " has been compacted";
+    std::string text =
+        header_.target == 0
+            ? status.message()
+            : Format("revision {} has been compacted", header_.target);
     const std::string gap = header_.target == 0 || status.hint().empty()
                                 ? DescribeGap(*cluster_.db(), header_.any_key)
                                 : status.hint();
     if (!gap.empty()) text += ": " + gap;
     return OutOfRangeError(
-        text +
-        "; pass --archive URL to read it from the archive that stratad "
-        "--archive-url writes");
+        Format("{}; pass --archive URL to read it from the archive that "
+               "stratad --archive-url writes",
+               text));
   }
 
   const World& world_;

@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "extras/readable/object.h"
 
@@ -77,7 +78,7 @@ StatusOr<Revision> LastDeletion(Cluster* cluster, const std::string& key,
   if (last != Revision()) return last;
   std::string text = "the cluster's history has no deletion of it";
   if (const std::string gap = DescribeGap(*at.db, key); !gap.empty())
-    text += ": " + gap + "; pass --archive URL to search the archive";
+    text += Format(": {}; pass --archive URL to search the archive", gap);
   if (key.contains("/namespaces/"))
     text += "; if only its objects are gone, pass --to";
   return NotFoundError(text);
@@ -121,20 +122,19 @@ StatusOr<Revision> SearchBeforeDeletion(Cluster* cluster,
   } while (version.phase == Phase::kTerminating ||
            version.phase == Phase::kAbsent);
   if (version.phase == Phase::kActive) return at.revision;
-  return FailedPreconditionError("at revision " +
-                                 std::to_string(at.revision.value()) +
-                                 " its object is encrypted or unreadable; pass "
-                                 "an earlier --to");
+  return FailedPreconditionError(
+      Format("at revision {} its object is encrypted or unreadable; pass an "
+             "earlier --to",
+             at.revision));
 }
 
 std::string HowToGoBack(Cluster* cluster, const Selection& selection,
                         const std::string& key, State past) {
   const StatusOr<Revision> earlier =
       SearchBeforeDeletion(cluster, selection, key, past);
-  return "pass " +
-         (earlier.ok() ? "--to " + std::to_string(earlier->value())
-                       : "--archive URL --before-deletion") +
-         " to go back to before the deletion began";
+  return Format("pass {} to go back to before the deletion began",
+                earlier.ok() ? Format("--to {}", earlier->value())
+                             : "--archive URL --before-deletion");
 }
 
 StatusOr<std::vector<std::string>> NamespaceWarnings(Cluster* cluster,
@@ -143,40 +143,42 @@ StatusOr<std::vector<std::string>> NamespaceWarnings(Cluster* cluster,
                                                      State past, State now,
                                                      bool raw) {
   std::vector<std::string> warnings;
-  const std::string subject = "namespace " + space;
+  const std::string subject = Format("namespace {}", space);
   const std::string key = selection.NamespaceKey(space);
-  const std::string then =
-      " at revision " + std::to_string(past.revision.value());
+  const std::string then = Format(" at revision {}", past.revision);
   StatusOr<ObjectVersion> read = ReadObject(selection, key, past);
   if (read.status().reason() == Reason::kCompacted)
     read = ObjectVersion{.phase = Phase::kUnreadable};
   ASSIGN_OR_RETURN(const auto before, read);
   if (before.phase == Phase::kTerminating) {
     warnings.push_back(
-        subject + " was already terminating" + then +
-        ": objects may be missing, and Kubernetes will delete it again; " +
-        HowToGoBack(cluster, selection, key, past));
+        Format("{} was already terminating{}: objects may be missing, and "
+               "Kubernetes will delete it again; {}",
+               subject, then, HowToGoBack(cluster, selection, key, past)));
   } else if (before.phase == Phase::kAbsent) {
-    warnings.push_back(subject + " did not exist" + then +
-                       "; check its name and --etcd-prefix, or pass "
-                       "--before-deletion to find when it last did");
+    warnings.push_back(
+        Format("{} did not exist{}; check its name and --etcd-prefix, or pass "
+               "--before-deletion to find when it last did",
+               subject, then));
   } else if (before.phase == Phase::kUnreadable) {
-    warnings.push_back("cannot check whether " + subject +
-                       " was already terminating" + then +
-                       ", because its object is encrypted or unreadable");
+    warnings.push_back(
+        Format("cannot check whether {} was already terminating{}, because its "
+               "object is encrypted or unreadable",
+               subject, then));
   }
   ASSIGN_OR_RETURN(const auto current, ReadObject(selection, key, now));
   if (current.phase == Phase::kTerminating) {
-    warnings.push_back(subject +
-                       " is still being deleted, so Kubernetes may delete "
-                       "restored objects; wait until it is gone, or stop "
-                       "kube-controller-manager first");
+    warnings.push_back(Format(
+        "{} is still being deleted, so Kubernetes may delete restored objects; "
+        "wait until it is gone, or stop kube-controller-manager first",
+        subject));
   } else if (current.phase == Phase::kActive &&
              before.phase == Phase::kActive && current.uid != before.uid) {
     warnings.push_back(
-        subject + " has been created again; " +
-        (raw ? "the old objects replace the new ones, and other " : "") +
-        "new objects are deleted unless you pass --keep-new");
+        Format("{} has been created again; {}new objects are deleted unless "
+               "you pass --keep-new",
+               subject,
+               raw ? "the old objects replace the new ones, and other " : ""));
   }
   return warnings;
 }
@@ -200,10 +202,9 @@ StatusOr<Revision> RevisionBeforeDeletion(Cluster* cluster,
     const StatusOr<Revision> found =
         SearchBeforeDeletion(cluster, selection, key, latest);
     RETURN_IF_ERROR(found.status().WithContext(
-        "cannot find when the deletion of " +
-        (of_keys ? Printable(key, SIZE_MAX)
-                 : "namespace " + selection.spaces[0]) +
-        " began"));
+        Format("cannot find when the deletion of {} began",
+               of_keys ? Printable(key, SIZE_MAX)
+                       : Format("namespace {}", selection.spaces[0]))));
     ASSIGN_OR_RETURN(const ObjectVersion last,
                      ReadObject(selection, key, {latest.db, *found}));
     earliest = std::min(earliest, *found);
@@ -254,20 +255,20 @@ StatusOr<std::vector<std::string>> DeletionWarnings::List(State past, State now,
   for (const std::string& home : release_homes_) {
     if (raw || written_homes_.contains(home)) continue;
     warnings.push_back(
-        "Helm's records of some objects are in the namespace " +
-        ShellWord(home) +
-        ", and do not go back; to undo that too, add its --namespace");
+        Format("Helm's records of some objects are in the namespace {}, and do "
+               "not go back; to undo that too, add its --namespace",
+               ShellWord(home)));
   }
   for (const std::string& key : marked_keys_) {
-    warnings.push_back(Printable(key, SIZE_MAX) +
-                       " was already terminating at revision " +
-                       std::to_string(past.revision.value()) +
-                       ", so Kubernetes will delete it again; " +
-                       HowToGoBack(cluster_, selection_, key, past));
+    warnings.push_back(
+        Format("{} was already terminating at revision {}, so Kubernetes will "
+               "delete it again; {}",
+               Printable(key, SIZE_MAX), past.revision,
+               HowToGoBack(cluster_, selection_, key, past)));
   }
   if (marked_ > marked_keys_.size()) {
-    warnings.push_back(std::to_string(marked_ - marked_keys_.size()) +
-                       " more objects were already terminating");
+    warnings.push_back(Format("{} more objects were already terminating",
+                              marked_ - marked_keys_.size()));
   }
   return warnings;
 }

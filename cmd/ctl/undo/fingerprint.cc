@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "library/db/undo/key_rules.h"
@@ -46,9 +47,8 @@ bool IsUnreadable(const Status& status) {
 }
 
 Status HistoriesDiffer(const mvccpb::KeyValue& kv, int64_t revision) {
-  return FailedPreconditionError("at revision " + std::to_string(revision) +
-                                 " they differ in key " +
-                                 QuotedShort(kv.key(), 256));
+  return FailedPreconditionError(Format("at revision {} they differ in key {}",
+                                        revision, QuotedShort(kv.key(), 256)));
 }
 
 // A key in `live` that was created by `revision` must be in `saved`, if that
@@ -125,9 +125,9 @@ Status CheckSameHistory(const KeyValue* archived, const KeyValue* live,
     return Status::Ok();
   }
   return FailedPreconditionError(
-             "the archive is not of this cluster's lineage: at revision " +
-             std::to_string(revision.value()) + " they differ in key " +
-             QuotedShort(live->key, 256))
+             Format("the archive is not of this cluster's lineage: at revision "
+                    "{} they differ in key {}",
+                    revision, QuotedShort(live->key, 256)))
       .WithReason(Reason::kForeignHistory);
 }
 

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <set>
 
+#include "base/format.h"
 #include "base/host/threads.h"
 #include "base/text.h"
 #include "extras/kubernetes/rebase.h"
@@ -73,10 +74,10 @@ Status RecheckObjects(Cluster* cluster, const Plan& plan) {
     if (change.action != Action::kLeave || !judged.contains(change.key))
       return Status::Ok();
     return Status(Code::kAborted,
-                  "the cluster has changed since the plan was made, so start a "
-                  "new undo. " +
-                      Quoted(change.key) + " must stay as it is: " +
-                      change.value.substr(0, change.value.find('\n')));
+                  Format("the cluster has changed since the plan was made, so "
+                         "start a new undo. {} must stay as it is: {}",
+                         Quoted(change.key),
+                         change.value.substr(0, change.value.find('\n'))));
   };
   const auto judge = [&](Change change) -> Status {
     if (!IsWrite(change.action) || IsSecondWrite(change)) return Status::Ok();

@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/wire.h"
 
 namespace strata::ctl::undo {
@@ -142,13 +143,14 @@ Status Plan::Read() {
     RETURN_IF_ERROR(file_->ReadAt(0, magic.size(), magic.data()));
   }
   if (magic != kPlanMagic) {
-    return InvalidArgumentError(path() + " is not a complete undo plan");
+    return InvalidArgumentError(
+        Format("{} is not a complete undo plan", path()));
   }
   ChangeReader first_sector(file_.get(), kPlanMagic.size(), kHeaderOffset);
   ASSIGN_OR_RETURN(const std::string_view bytes, first_sector.NextRecord());
   if (bytes.size() != 8 * kCheckpointNumbers) {
-    return DataLossError(path() + ": the checkpoint at offset " +
-                         std::to_string(kPlanMagic.size()) + " is damaged");
+    return DataLossError(Format("{}: the checkpoint at offset {} is damaged",
+                                path(), kPlanMagic.size()));
   }
   const auto number = [&](size_t i) { return LoadLittle64(&bytes[8 * i]); };
   end_ = number(0);
@@ -160,8 +162,7 @@ Status Plan::Read() {
                  .too_large = number(6),
                  .expired = number(7)};
   if (size < end_) {
-    return DataLossError(path() + " is truncated at offset " +
-                         std::to_string(size));
+    return DataLossError(Format("{} is truncated at offset {}", path(), size));
   }
   ChangeReader rest(file_.get(), kHeaderOffset, end_);
   ASSIGN_OR_RETURN(const std::string_view header, rest.NextRecord());

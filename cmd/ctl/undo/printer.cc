@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/json/writer.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/output/text.h"
@@ -97,14 +98,15 @@ class TextPrinter : public Printer {
     out_ << (plan.started() ? "Resuming the undo of " : "Undo of ")
          << header.arguments << " from revision " << header.revision
          << " to revision " << header.target
-         << (header.origin.empty() ? "" : " (" + header.origin + ")") << ":\n";
+         << (header.origin.empty() ? "" : Format(" ({})", header.origin))
+         << ":\n";
     RETURN_IF_ERROR(ListKeys(plan, patches));
     std::string summary;
     for (size_t i = 0; i < kActions; ++i) {
       if (!IsWrite(static_cast<Action>(i)) && counts.by_action[i] == 0)
         continue;
-      summary += (i == 0 ? "" : ", ") + std::to_string(counts.by_action[i]) +
-                 " " + kActionWords[i].count;
+      summary += Format("{}{} {}", i == 0 ? "" : ", ", counts.by_action[i],
+                        kActionWords[i].count);
     }
     out_ << summary << "\n" << history::SignatureText(header.by);
     if (!header.time.empty() && header.target == 1 &&

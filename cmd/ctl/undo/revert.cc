@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "base/format.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 
@@ -50,11 +51,11 @@ void AddRevert(Command* root) {
       Group::kHistory);
   command->yields_abbreviations = true;
   history::AddRevertFlags(arguments.get(), &command->flags);
-  command->notes =
-      std::string(history::kRevertNotes) +
-      " Examples\n"
+  command->notes = Format(
+      "{} Examples\n"
       "  revert 218\n"
-      "  revert --made-by bob --since 1h --skip-conflicts --by ann";
+      "  revert --made-by bob --since 1h --skip-conflicts --by ann",
+      history::kRevertNotes);
   command->run = [arguments](Context& context) {
     return SuggestUser(RevertOnCluster(context, arguments.get()));
   };

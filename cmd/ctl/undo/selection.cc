@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "cmd/ctl/command.h"
 #include "extras/readable/object.h"
@@ -38,19 +39,22 @@ std::string Selection::AnyKey() const {
 
 std::string Selection::Arguments() const {
   std::string text;
-  for (const std::string& key : keys) text += " --exact " + ShellWord(key);
+  for (const std::string& key : keys)
+    text += Format(" --exact {}", ShellWord(key));
   for (const std::string& prefix : prefixes) {
-    text += prefix.empty() ? " --all" : " --prefix " + ShellWord(prefix);
+    text +=
+        prefix.empty() ? " --all" : Format(" --prefix {}", ShellWord(prefix));
   }
   for (const std::string& space : spaces)
-    text += " --namespace " + ShellWord(space);
+    text += Format(" --namespace {}", ShellWord(space));
   if (kubernetes) text += " --kubernetes";
   // Kinds are joined by commas, since a second word would be a name.
   for (const std::string& name : names) {
     const bool joins = &name != &names.front() && !name.contains('/');
     text += (joins ? "," : " ") + ShellWord(name);
   }
-  if (root != kDefaultRoot) text += " --etcd-prefix " + ShellWord(root);
+  if (root != kDefaultRoot)
+    text += Format(" --etcd-prefix {}", ShellWord(root));
   return Trimmed(text);
 }
 
@@ -77,9 +81,9 @@ Status Selection::CheckKinds(std::span<const KeyBounds> intervals) const {
         continue;
       if (first.empty()) first = kind->kind_prefix;
       if (first == kind->kind_prefix) continue;
-      return InvalidArgumentError("the kind fits both " + ShellWord(first) +
-                                  " and " + ShellWord(kind->kind_prefix) +
-                                  "; write KIND.GROUP");
+      return InvalidArgumentError(
+          Format("the kind fits both {} and {}; write KIND.GROUP",
+                 ShellWord(first), ShellWord(kind->kind_prefix)));
     }
   }
   return Status::Ok();

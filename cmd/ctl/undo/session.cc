@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/undo/atomic_job.h"
 #include "cmd/ctl/undo/cluster_job.h"
@@ -83,8 +84,8 @@ class Session final : public strata::undo::Steps {
   }
 
   std::string ResumeAdvice() const {
-    return "continue with: " + context_.program + " undo --resume " +
-           ShellWord(path_) + context_.connection_arguments;
+    return Format("continue with: {} undo --resume {}{}", context_.program,
+                  ShellWord(path_), context_.connection_arguments);
   }
 
   Status NewPlan() {
@@ -109,17 +110,16 @@ class Session final : public strata::undo::Steps {
     ASSIGN_OR_RETURN(plan_, Plan::Open(context_.env, path_));
     ASSIGN_OR_RETURN(const auto now, cluster_.Header(plan_->header().any_key));
     if (now.cluster_id() != plan_->header().cluster_id) {
-      return FailedPreconditionError(
-          path_ + " is a plan for cluster " +
-          HexId(plan_->header().cluster_id) + ", but this is cluster " +
-          HexId(now.cluster_id()) + "; check --endpoints");
+      return FailedPreconditionError(Format(
+          "{} is a plan for cluster {}, but this is cluster {}; check "
+          "--endpoints",
+          path_, HexId(plan_->header().cluster_id), HexId(now.cluster_id())));
     }
     if (now.revision() < plan_->checkpoint().known_revision) {
       return FailedPreconditionError(
-          "the cluster is at revision " + std::to_string(now.revision()) +
-          ", but " + path_ + " has seen revision " +
-          std::to_string(plan_->checkpoint().known_revision) +
-          "; check --endpoints, or start a new undo if it was restored");
+          Format("the cluster is at revision {}, but {} has seen revision {}; "
+                 "check --endpoints, or start a new undo if it was restored",
+                 now.revision(), path_, plan_->checkpoint().known_revision));
     }
     return CheckFingerprint();
   }
@@ -130,9 +130,9 @@ class Session final : public strata::undo::Steps {
         MatchFingerprint(header.fingerprint, *cluster_.db(), header.revision);
     if (same.status().code() == Code::kFailedPrecondition) {
       return FailedPreconditionError(
-          path_ + " is a plan for another cluster with the same ID: " +
-          same.status().message() +
-          "; check --endpoints, or start a new undo if it was restored");
+          Format("{} is a plan for another cluster with the same ID: {}; check "
+                 "--endpoints, or start a new undo if it was restored",
+                 path_, same.status().message()));
     }
     if (same.ok() && !*same && !plan_->finished()) {
       *context_.err << "Warning: only the cluster ID shows that " << path_
@@ -206,11 +206,12 @@ class Session final : public strata::undo::Steps {
     }
     const std::string& archive = request.archive.url;
     printer.Finish(
-        context_.program + " undo " + plan_->header().arguments + " --to " +
-            std::to_string(plan_->header().target) +
-            (request.keep_new ? " --keep-new" : "") +
-            (archive.empty() ? "" : " --archive " + ShellWord(archive)) +
-            context_.connection_arguments,
+        Format(
+            "{} undo {} --to {}{}{}{}", context_.program,
+            plan_->header().arguments, plan_->header().target,
+            request.keep_new ? " --keep-new" : "",
+            archive.empty() ? "" : Format(" --archive {}", ShellWord(archive)),
+            context_.connection_arguments),
         /*is_undo=*/true);
     return Status::Ok();
   }
@@ -379,25 +380,26 @@ class Session final : public strata::undo::Steps {
 
   line::Outcome Conclude(Status status) const {
     if (status.reason() == Reason::kNoSpace) {
-      status = status.WithMessage(status.message() +
-                                  "; deleted values still count, so raise "
-                                  "the prefix's limit or the quota");
+      status =
+          status.WithMessage(Format("{}; deleted values still count, so raise "
+                                    "the prefix's limit or the quota",
+                                    status.message()));
     }
     if (!status.ok())
-      return status.WithMessage(status.message() + "; " + ResumeAdvice());
+      return status.WithMessage(
+          Format("{}; {}", status.message(), ResumeAdvice()));
     const Checkpoint& done = plan_->checkpoint();
     if (done.conflicts + done.too_large + done.expired == 0) return {};
-    return {
-        Status(Code::kAborted,
-               "some keys were not written (" + std::to_string(done.conflicts) +
-                   " in conflict, " + std::to_string(done.too_large) +
-                   " too large" +
-                   (done.expired == 0 ? ""
-                                      : ", " + std::to_string(done.expired) +
-                                            " whose old version has expired "
-                                            "and that you may want to delete") +
-                   "); a new undo shows what still differs"),
-        kExitIncomplete};
+    return {Status(Code::kAborted,
+                   Format("some keys were not written ({} in conflict, {} too "
+                          "large{}); a new undo shows what still differs",
+                          done.conflicts, done.too_large,
+                          done.expired == 0
+                              ? ""
+                              : Format(", {} whose old version has expired and "
+                                       "that you may want to delete",
+                                       done.expired))),
+            kExitIncomplete};
   }
 
   Context& context_;

@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/cli/temp_dir.h"
 #include "base/env.h"
+#include "base/format.h"
 #include "base/random.h"
 #include "cmd/common/archive_flags.h"
 #include "cmd/ctl/command.h"
@@ -87,8 +88,8 @@ std::string CheckResumeFlags(const Context& context) {
   for (const Flag& flag : context.command->flags.all()) {
     if (flag.given && flag.name != "resume" && flag.name != "yes" &&
         flag.name != "dry-run" && flag.group != history::kUndoValuesGroup) {
-      return "--resume applies a saved plan, so it does not take --" +
-             flag.name;
+      return Format("--resume applies a saved plan, so it does not take --{}",
+                    flag.name);
     }
   }
   return "";
@@ -129,7 +130,7 @@ std::string CheckPlanFlags(const Flags& flags,
   if (!request.archive.url.empty()) return "";
   for (const Flag& flag : flags.all()) {
     if (flag.given && flag.group == "Archive") {
-      return "--" + flag.name + " needs the URL of an archive in --archive";
+      return Format("--{} needs the URL of an archive in --archive", flag.name);
     }
   }
   return "";
@@ -145,8 +146,9 @@ Status ChoosePaths(const Context& context, undo::PlanRequest* request) {
   request->temporary = request->path.empty();
   if (request->temporary) request->path = stem + ".plan";
   if (!context.env->Exists(request->path)) return Status::Ok();
-  return Status(Code::kAlreadyExists,
-                request->path + " exists; pass it to --resume, or remove it");
+  return Status(
+      Code::kAlreadyExists,
+      Format("{} exists; pass it to --resume, or remove it", request->path));
 }
 
 // With Kubernetes' flags, the arguments name objects.

@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "cmd/daemon/flags/values.h"
@@ -21,12 +22,12 @@ StatusOr<Options> SplitOptions(const std::vector<std::string>& parts) {
   for (size_t i = 1; i < parts.size(); ++i) {
     const size_t equals = parts[i].find('=');
     if (equals == std::string::npos) {
-      return InvalidArgumentError("each option must be NAME=VALUE, not " +
-                                  Quoted(parts[i]));
+      return InvalidArgumentError(
+          Format("each option must be NAME=VALUE, not {}", Quoted(parts[i])));
     }
     const std::string name = Trimmed(parts[i].substr(0, equals));
     if (!options.emplace(name, Trimmed(parts[i].substr(equals + 1))).second) {
-      return InvalidArgumentError(name + " is given twice");
+      return InvalidArgumentError(Format("{} is given twice", name));
     }
   }
   return options;
@@ -51,9 +52,9 @@ StatusOr<node::JwtOptions> ParseJwt(Options options) {
   }
   if (options.empty()) return jwt;
   return InvalidArgumentError(
-      Quoted(options.begin()->first) +
-      " is not an option of jwt, which has sign-method, pub-key, priv-key and "
-      "ttl");
+      Format("{} is not an option of jwt, which has sign-method, pub-key, "
+             "priv-key and ttl",
+             Quoted(options.begin()->first)));
 }
 
 Status ParseToken(const std::string& value, node::AuthOptions* auth) {
@@ -62,8 +63,8 @@ Status ParseToken(const std::string& value, node::AuthOptions* auth) {
   auth->jwt.reset();
   if (kind == "simple") return Status::Ok();
   if (kind != "jwt") {
-    return InvalidArgumentError("expected simple or jwt,..., not " +
-                                Quoted(kind));
+    return InvalidArgumentError(
+        Format("expected simple or jwt,..., not {}", Quoted(kind)));
   }
   ASSIGN_OR_RETURN(Options options, SplitOptions(parts));
   ASSIGN_OR_RETURN(auth->jwt, ParseJwt(std::move(options)));

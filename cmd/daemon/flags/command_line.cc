@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/format.h"
 #include "cmd/daemon/flags/complete.h"
 #include "cmd/daemon/flags/config_file.h"
 #include "cmd/daemon/flags/flag_groups.h"
@@ -55,18 +56,19 @@ std::string HelpText(const line::Flags& flags) {
     if (flag.hidden) continue;
     if (flag.group != group) text += "\n" + flag.group + ":\n";
     group = flag.group;
-    text += "  --" + flag.name + " '" + flag.shown_default + "'\n    " +
-            flag.help + "\n";
+    text += Format("  --{} '{}'\n    {}\n", flag.name, flag.shown_default,
+                   flag.help);
   }
   return text;
 }
 
 // The second line is in etcd's format, with a new directory's version.
 std::string VersionText() {
-  return std::string("strata Version: ") + kVersion +
-         "\netcd Version: " + Level::V3_5().ServerVersion() +
-         "\netcd Level: 3.5 by default; 3.4, 3.5, 3.6, 3.7\nGit SHA: " +
-         SourceCommit() + "\n";
+  return Format(
+      "strata Version: {}\n"
+      "etcd Version: {}\n"
+      "etcd Level: 3.5 by default; 3.4, 3.5, 3.6, 3.7\nGit SHA: {}\n",
+      kVersion, Level::V3_5().ServerVersion(), SourceCommit());
 }
 
 CommandLine Print(std::string output) {
@@ -151,19 +153,19 @@ FlagError TakeConfigFile(const std::string& path, StratadOptions* options,
   const StatusOr<std::vector<ConfigValue>> values =
       ReadConfigFile(path, &options->warnings);
   if (!values.ok()) {
-    return {1, "error verifying flags, " + values.status().message() +
-                   ". See 'stratad --help'."};
+    return {1, Format("error verifying flags, {}. See 'stratad --help'.",
+                      values.status().message())};
   }
   flags->from_file = true;
-  options->warnings.push_back("read the configuration from " + path +
-                              (values->empty() ? ", which sets nothing" : "") +
-                              "; other flags and variables are ignored");
+  options->warnings.push_back(Format(
+      "read the configuration from {}{}; other flags and variables are ignored",
+      path, values->empty() ? ", which sets nothing" : ""));
   FlagError error = SetFromConfig(*values, &flags->set, &options->warnings);
   if (error.exit_code == 0) {
     const Status status = flags->guard->CheckFile(*values);
     if (!status.ok()) error = {1, status.message()};
   }
-  if (error.exit_code != 0) error.text = path + ": " + error.text;
+  if (error.exit_code != 0) error.text = Format("{}: {}", path, error.text);
   return error;
 }
 

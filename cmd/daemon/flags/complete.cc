@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "cmd/daemon/flags/flag_groups.h"
@@ -43,14 +44,15 @@ Status CheckTimeouts(const node::NodeOptions& node) {
   }
   if (kHeartbeatsPerElection * heartbeat > election) {
     return InvalidArgumentError(
-        "--election-timeout[" + text(election) +
-        "] should be at least as 5 times as --heartbeat-interval[" +
-        text(heartbeat) + "]");
+        Format("--election-timeout[{}] should be at least as 5 times as "
+               "--heartbeat-interval[{}]",
+               text(election), text(heartbeat)));
   }
   if (election > kElectionTimeoutMaxMs) {
     return InvalidArgumentError(
-        "--election-timeout[" + text(election) +
-        "] is too long, and should be set less than 50000ms");
+        Format("--election-timeout[{}] is too long, and should be set less "
+               "than 50000ms",
+               text(election)));
   }
   return Status::Ok();
 }
@@ -100,9 +102,9 @@ Status CompleteClientTls(StratadOptions* options) {
   for (const ListenUrl& url : options->metrics_urls) {
     if (!url.tls || tls.auto_tls || !tls.options.empty()) continue;
     return InvalidArgumentError(
-        "client TLS key/cert (--cert-file, --key-file) must be provided for "
-        "metrics secure url " +
-        url.url);
+        Format("client TLS key/cert (--cert-file, --key-file) must be provided "
+               "for metrics secure url {}",
+               url.url));
   }
   return Status::Ok();
 }

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "cmd/common/yaml.h"
 #include "cmd/daemon/flags/protected_flags.h"
@@ -59,8 +60,8 @@ ConfigValue Read(const std::string& key, const std::string& flag,
                       .value = value.ok() ? *value : "",
                       .problem = value.status().message()};
   if (ToUtf8(read.value) != read.value) {
-    read.problem = "in line " + std::to_string(node.line) +
-                   " is not valid UTF-8; save the file as UTF-8";
+    read.problem = Format(
+        "in line {} is not valid UTF-8; save the file as UTF-8", node.line);
   }
   return read;
 }
@@ -78,11 +79,13 @@ Status ReadSection(const text::YamlFile& file, const text::YamlNode& section,
     const Section* const known = FindSection(inner);
     if (known != nullptr && entry.kind == text::YamlNode::Kind::kScalar) {
       return file.Error(
-          entry.line, "expected indented keys on separate lines below " + key);
+          entry.line,
+          Format("expected indented keys on separate lines below {}", key));
     }
     if (known != nullptr && entry.kind == text::YamlNode::Kind::kMap) {
-      RETURN_IF_ERROR(ReadSection(file, entry, inner + "/", shown + key + ": ",
-                                  known->prefix, values));
+      RETURN_IF_ERROR(ReadSection(file, entry, inner + "/",
+                                  Format("{}{}: ", shown, key), known->prefix,
+                                  values));
       continue;
     }
     const auto* const other =
@@ -114,7 +117,7 @@ StatusOr<std::vector<ConfigValue>> ParseConfig(
     if (IgnoresProtectedKey(file)) {
       return InvalidArgumentError(file.warning);
     }
-    warnings->push_back("in the configuration file, " + file.warning);
+    warnings->push_back(Format("in the configuration file, {}", file.warning));
   }
   std::vector<ConfigValue> values;
   RETURN_IF_ERROR(ReadSection(file, file.root, "", "", "", &values));
@@ -125,18 +128,19 @@ StatusOr<std::vector<ConfigValue>> ReadConfigFile(
     const std::string& path, std::vector<std::string>* warnings) {
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(
       std::fopen(path.c_str(), "r"), std::fclose);
-  if (file == nullptr) return ErrnoError("open " + path, errno);
+  if (file == nullptr) return ErrnoError(Format("open {}", path), errno);
   std::string text;
   std::array<char, 4096> buffer;
   while (const size_t size =
              std::fread(buffer.data(), 1, buffer.size(), file.get())) {
     text.append(buffer.data(), size);
     if (text.size() > kMaxConfigBytes) {
-      return OutOfRangeError(path + " is larger than 4 MiB");
+      return OutOfRangeError(Format("{} is larger than 4 MiB", path));
     }
   }
   // A directory, too, can be opened.
-  if (std::ferror(file.get()) != 0) return ErrnoError("read " + path, errno);
+  if (std::ferror(file.get()) != 0)
+    return ErrnoError(Format("read {}", path), errno);
   StatusOr<std::vector<ConfigValue>> values = ParseConfig(text, warnings);
   if (!values.ok()) return values.status().WithContext(path);
   return values;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "cmd/daemon/flags/values.h"
 
@@ -46,7 +47,7 @@ Status TakeGate(const std::string& name, bool on, StratadOptions* options) {
   }
   const Gate* const gate = std::ranges::find(kGates, name, &Gate::name);
   if (gate == std::end(kGates)) {
-    return InvalidArgumentError("unrecognized feature gate: " + name);
+    return InvalidArgumentError(Format("unrecognized feature gate: {}", name));
   }
   Switch(*gate, on, options);
   return Status::Ok();
@@ -60,12 +61,13 @@ Status TakeFeatureGates(const std::string& gates, StratadOptions* options) {
     const size_t equals = part.find('=');
     const std::string name = Trimmed(part.substr(0, equals));
     if (equals == std::string::npos) {
-      return InvalidArgumentError("missing bool value for " + name);
+      return InvalidArgumentError(Format("missing bool value for {}", name));
     }
     const std::string value = Trimmed(part.substr(equals + 1));
     const StatusOr<bool> on = line::ParseBool(value);
     if (!on.ok()) {
-      return InvalidArgumentError("invalid value of " + name + "=" + value);
+      return InvalidArgumentError(
+          Format("invalid value of {}={}", name, value));
     }
     RETURN_IF_ERROR(TakeGate(name, *on, options));
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/cli/numbers.h"
+#include "base/format.h"
 
 namespace strata::daemon {
 namespace {
@@ -111,8 +112,8 @@ Status Take(const IdleFlag& flag, const std::string& value,
   if (flag.say == Say::kRefusal) {
     return InvalidArgumentError(std::string(flag.why));
   }
-  warnings->push_back("--" + std::string(flag.name) + "=" + value +
-                      " has no effect: " + std::string(flag.why));
+  warnings->push_back(
+      Format("--{}={} has no effect: {}", flag.name, value, flag.why));
   return Status::Ok();
 }
 
@@ -132,8 +133,7 @@ void AddIgnoredFlags(std::vector<std::string>* warnings, line::Flags* flags) {
     const auto set = [warnings, name](const std::string&) {
       // The file may have the member's TLS settings.
       if (name == "config") return InvalidArgumentError("use --config-file");
-      warnings->push_back("--" + std::string(name) +
-                          " has no effect, as in etcd");
+      warnings->push_back(Format("--{} has no effect, as in etcd", name));
       return Status::Ok();
     };
     flags->AddCustom(std::string(name), "", "", set, line::Kind::kSwitch)

@@ -14,6 +14,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/posix/log_queue.h"
 #include "cmd/daemon/flags/values.h"
@@ -136,8 +137,7 @@ StatusOr<OpenedOutputs> OpenOutputs(const LogOptions& options) {
       outputs.push_back(
           std::make_shared<spdlog::logger>("stratad", OpenSink(options, name)));
     } catch (const spdlog::spdlog_ex& error) {
-      return InvalidArgumentError("--log-outputs: " +
-                                  std::string(error.what()));
+      return InvalidArgumentError(Format("--log-outputs: {}", error.what()));
     }
     auto formatter = std::make_unique<spdlog::pattern_formatter>(
         spdlog::pattern_time_type::utc);
@@ -235,8 +235,8 @@ StatusOr<LogRotation> ParseLogRotation(const std::string& json,
   }
   LogRotation rotation;
   const auto warn = [&](const std::string& key, const std::string& why) {
-    warnings->push_back("--log-rotation-config-json: \"" + key +
-                        "\" has no effect" + why);
+    warnings->push_back(
+        Format("--log-rotation-config-json: \"{}\" has no effect{}", key, why));
   };
   for (const auto& [name, value] : parsed.items()) {
     const std::string key = Lower(name);
@@ -251,8 +251,8 @@ StatusOr<LogRotation> ParseLogRotation(const std::string& json,
       if (value) warn(name, ": log files are not compressed");
     } else if (key == "maxsize" || key == "maxbackups" || key == "maxage" ||
                key == "compress") {
-      return InvalidArgumentError("invalid log rotation config: \"" + name +
-                                  "\" is " + DumpJson(value));
+      return InvalidArgumentError(Format(
+          "invalid log rotation config: \"{}\" is {}", name, DumpJson(value)));
     } else if (key != "localtime") {
       warn(name, "");
     }

@@ -1,6 +1,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "cmd/daemon/flags/feature_gates.h"
 #include "cmd/daemon/flags/flag_groups.h"
@@ -16,7 +17,8 @@ void AddName(StratadOptions* options, line::Flags* flags) {
       [=](const std::string& value) {
         *name = ToUtf8(value);
         if (*name != value) {
-          options->warnings.push_back("--name is not valid UTF-8: " + *name);
+          options->warnings.push_back(
+              Format("--name is not valid UTF-8: {}", *name));
         }
         return Status::Ok();
       };

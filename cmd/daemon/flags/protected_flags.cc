@@ -5,6 +5,7 @@
 
 #include "base/cli/numbers.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "node/auth/password.h"
@@ -119,9 +120,9 @@ Status ProtectedFlags::CheckArguments(const ProtectedFlags& ignored) const {
   for (const auto& [name, value] : ignored.values_) {
     if (!Conflicts(name, value)) continue;
     return InvalidArgumentError(
-        "--" + name +
-        " would be ignored, because the configuration file replaces all flags; "
-        "move it into the file, or remove it");
+        Format("--{} would be ignored, because the configuration file replaces "
+               "all flags; move it into the file, or remove it",
+               name));
   }
   return Status::Ok();
 }
@@ -135,16 +136,17 @@ Status ProtectedFlags::CheckVariables(
     if (flags_.Find(name) == nullptr) {
       const std::string meant = IsUnset(value) ? "" : Misspelled(name);
       if (meant.empty()) continue;
-      return InvalidArgumentError(
-          "unrecognized environment variable " + variable + "; rename it to " +
-          line::VariableName(std::string(kStart), meant) + ", or unset it");
+      return InvalidArgumentError(Format(
+          "unrecognized environment variable {}; rename it to {}, or unset it",
+          variable, line::VariableName(std::string(kStart), meant)));
     }
     if (!Conflicts(name, value)) continue;
-    return InvalidArgumentError(
-        "environment variable " + variable + " would be ignored, because " +
-        (from_file ? "the configuration file replaces all variables; move it "
-                     "into the file, or unset it"
-                   : "--" + name + " has another value; remove one of them"));
+    return InvalidArgumentError(Format(
+        "environment variable {} would be ignored, because {}", variable,
+        from_file
+            ? "the configuration file replaces all variables; move it "
+              "into the file, or unset it"
+            : Format("--{} has another value; remove one of them", name)));
   }
   return Status::Ok();
 }
@@ -159,8 +161,8 @@ Status ProtectedFlags::CheckFile(const std::vector<ConfigValue>& values) const {
           !Conflicts(each.flag, FromYaml(each.value, *flag))) {
         continue;
       }
-      return InvalidArgumentError(
-          Quoted(each.key) + " is set again with another value; remove one");
+      return InvalidArgumentError(Format(
+          "{} is set again with another value; remove one", Quoted(each.key)));
     }
     const line::Flag* const successor = flags_.Find(SuccessorOf(each.flag));
     if ((each.problem.empty() && IsUnset(each.value)) ||
@@ -170,10 +172,10 @@ Status ProtectedFlags::CheckFile(const std::vector<ConfigValue>& values) const {
     if (LooksProtected(each.key) ||
         !Misspelled(WithDashes(each.flag)).empty()) {
       return InvalidArgumentError(
-          "the key " + Quoted(each.key) +
-          " is unknown, so its protection would be missing; correct or remove "
-          "it" +
-          text::DidYouMean(SuccessorOf(each.flag), flags_.Names()));
+          Format("the key {} is unknown, so its protection would be missing; "
+                 "correct or remove it{}",
+                 Quoted(each.key),
+                 text::DidYouMean(SuccessorOf(each.flag), flags_.Names())));
     }
   }
   return Status::Ok();

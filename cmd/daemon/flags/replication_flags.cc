@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/format.h"
 #include "cmd/daemon/flags/complete.h"
 #include "cmd/daemon/flags/flag_groups.h"
 
@@ -80,14 +81,14 @@ Status RefuseInapplicable(const line::Flags& flags) {
         kInapplicable,
         [&](const Inapplicable& one) { return name.starts_with(one.prefix); });
     if (!flag.has_value || found == std::end(kInapplicable)) continue;
-    refusals += "--" + flag.name + " does not apply with --replication-url: " +
-                std::string(found->why) + ".\n";
+    refusals += Format("--{} does not apply with --replication-url: {}.\n",
+                       flag.name, found->why);
   }
   if (refusals.empty()) return Status::Ok();
   return InvalidArgumentError(
-      refusals +
-      "Remove each from the command line, the ETCD_ variables or the "
-      "configuration file.");
+      Format("{}Remove each from the command line, the ETCD_ variables or the "
+             "configuration file.",
+             refusals));
 }
 
 }  // namespace
@@ -116,8 +117,8 @@ Status CompleteReplication(const line::Flags& flags, StratadOptions* options) {
     // A secret that expands to nothing must not start a separate, empty store.
     for (const char* name : {"replication-name", "replication-timeout"}) {
       if (!HasValue(flags, name)) continue;
-      return InvalidArgumentError("--" + std::string(name) +
-                                  " requires --replication-url");
+      return InvalidArgumentError(
+          Format("--{} requires --replication-url", name));
     }
     if (!flags.Given("replication-url")) return Status::Ok();
     return InvalidArgumentError(
@@ -132,9 +133,9 @@ Status CompleteReplication(const line::Flags& flags, StratadOptions* options) {
         "not apply with --replication-url; remove them");
   }
   if (options->archive_bootstrap == server::ArchiveBootstrap::kRestore) {
-    return InvalidArgumentError(
-        "--archive-bootstrap=restore does not apply with --replication-url: " +
-        std::string(kNoRestore));
+    return InvalidArgumentError(Format(
+        "--archive-bootstrap=restore does not apply with --replication-url: {}",
+        kNoRestore));
   }
   if (node->backend != BackendKind::kBtree) {
     return InvalidArgumentError("--replication-url requires --backend=btree");

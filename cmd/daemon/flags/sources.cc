@@ -10,6 +10,7 @@
 #include "base/cli/numbers.h"
 #include "base/cli/password.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/text.h"
 
 namespace strata::daemon {
@@ -23,8 +24,8 @@ FlagError Refused(std::string text) { return {1, std::move(text)}; }
 
 std::string InvalidValue(const std::string& value, const std::string& what,
                          const Status& status) {
-  return "invalid value " + Quoted(line::WithoutPassword(value)) + " for " +
-         what + ": " + status.message();
+  return Format("invalid value {} for {}: {}",
+                Quoted(line::WithoutPassword(value)), what, status.message());
 }
 
 // Parses a YAML integer: Go's notations, and forms such as 8e9.
@@ -47,9 +48,9 @@ Status SetFlag(line::Flag* flag, const std::string& what,
   flag->given = true;
   flag->has_value = flag->has_value || !value.empty();
   if (flag->kind == line::Kind::kText && value.ends_with('\r')) {
-    warnings->push_back("the value of " + what + " is " +
-                        Quoted(line::WithoutPassword(value)) +
-                        ": it comes from a file with Windows line endings");
+    warnings->push_back(Format(
+        "the value of {} is {}: it comes from a file with Windows line endings",
+        what, Quoted(line::WithoutPassword(value))));
   }
   return flag->set(flag->Normalized(value));
 }
@@ -76,8 +77,8 @@ FlagError SetFromArguments(const std::vector<std::string>& arguments,
     const std::string& argument = arguments[i];
     const size_t dashes = argument.starts_with("--") ? 2 : 1;
     if (!argument.starts_with('-') || argument.size() == dashes) {
-      return Refused("'" + line::WithoutPassword(argument) +
-                     "' is not a valid flag. " + std::string(kSeeHelp));
+      return Refused(Format("'{}' is not a valid flag. {}",
+                            line::WithoutPassword(argument), kSeeHelp));
     }
     const size_t equals = argument.find('=');
     const std::string name = argument.substr(
@@ -85,22 +86,22 @@ FlagError SetFromArguments(const std::vector<std::string>& arguments,
     line::Flag* const flag = flags->Find(name);
     if (flag == nullptr) {
       const std::string nearest = text::Nearest(name, flags->Names());
-      return Usage(
-          "flag provided but not defined: -" + line::WithoutPassword(name) +
-          (nearest.empty() ? "" : "\nDid you mean --" + nearest + "?"));
+      return Usage(Format(
+          "flag provided but not defined: -{}{}", line::WithoutPassword(name),
+          nearest.empty() ? "" : Format("\nDid you mean --{}?", nearest)));
     }
     std::string value = "true";
     if (equals != std::string::npos) {
       value = argument.substr(equals + 1);
     } else if (!flag->is_switch()) {
       if (i + 1 == arguments.size()) {
-        return Usage("flag needs an argument: -" + name);
+        return Usage(Format("flag needs an argument: -{}", name));
       }
       value = arguments[++i];
     }
     const Status status = SetFlag(flag, "--" + name, value, warnings);
     if (!status.ok()) {
-      return Usage(InvalidValue(value, "flag -" + name, status));
+      return Usage(InvalidValue(value, Format("flag -{}", name), status));
     }
   }
   return {};
@@ -118,20 +119,21 @@ FlagError SetFromEnvironment(const std::map<std::string, std::string>& env,
     const auto found = env.find(variable);
     if (found == env.end() || found->second.empty()) continue;
     if (flag.given) {
-      warnings->push_back("environment variable " + variable +
-                          " is ignored because --" + flag.name + " is set");
+      warnings->push_back(
+          Format("environment variable {} is ignored because --{} is set",
+                 variable, flag.name));
       continue;
     }
     const Status status = SetFlag(&flag, variable, found->second, warnings);
     if (!status.ok()) {
-      return Refused(InvalidValue(found->second, variable, status) + ". " +
-                     std::string(kSeeHelp));
+      return Refused(Format(
+          "{}. {}", InvalidValue(found->second, variable, status), kSeeHelp));
     }
   }
   for (const auto& [name, value] : env) {
     if (!name.starts_with(kVariablePrefix) || known.contains(name)) continue;
-    warnings->push_back("unrecognized environment variable " + name +
-                        text::DidYouMean(name, variables));
+    warnings->push_back(Format("unrecognized environment variable {}{}", name,
+                               text::DidYouMean(name, variables)));
   }
   return {};
 }
@@ -142,15 +144,16 @@ FlagError SetFromConfig(const std::vector<ConfigValue>& values,
   for (const auto& [key, name, value, problem] : values) {
     line::Flag* const flag = flags->Find(name);
     if (flag == nullptr) {
-      warnings->push_back("ignoring unknown key " + Quoted(key) +
-                          " in the configuration file" +
-                          text::DidYouMean(name, flags->Names()));
+      warnings->push_back(
+          Format("ignoring unknown key {} in the configuration file{}",
+                 Quoted(key), text::DidYouMean(name, flags->Names())));
       continue;
     }
-    if (!problem.empty()) return Refused(Quoted(key) + " " + problem);
+    if (!problem.empty()) return Refused(Format("{} {}", Quoted(key), problem));
     if (flag->given) {
-      warnings->push_back("the configuration file has " + Quoted(key) +
-                          " more than once; using the last value");
+      warnings->push_back(Format(
+          "the configuration file has {} more than once; using the last value",
+          Quoted(key)));
     }
     const Status status = SetFlag(flag, key, FromYaml(value, *flag), warnings);
     // Templates write "" for a word that is not set.

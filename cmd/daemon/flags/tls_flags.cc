@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "cmd/daemon/flags/values.h"
 
@@ -57,18 +58,18 @@ void AddTlsFlags(const std::string& prefix, TlsFlags* tls, line::Flags* flags) {
   const bool peer = !prefix.empty();
   const std::string who = peer ? "members" : "clients";
   flags->Add(prefix + "cert-file", &options->cert_file,
-             "TLS certificate presented to " + who + ", in PEM.");
+             Format("TLS certificate presented to {}, in PEM.", who));
   flags->Add(prefix + "key-file", &options->key_file,
              "The certificate's private key.");
   flags->Add(prefix + "client-cert-auth", &options->client_cert_auth,
-             "Require a certificate from " + who + ". Needs --" + prefix +
-                 "trusted-ca-file.");
+             Format("Require a certificate from {}. Needs --{}trusted-ca-file.",
+                    who, prefix));
   flags->Add(prefix + "client-cert-file", &options->client_cert_file,
              "Separate certificate for outgoing connections, if any.");
   flags->Add(prefix + "client-key-file", &options->client_key_file,
              "Private key for outgoing connections.");
   flags->Add(prefix + "trusted-ca-file", &options->trusted_ca_file,
-             "CA file for verifying " + who + ".");
+             Format("CA file for verifying {}.", who));
   flags->Add(peer ? "peer-crl-file" : "client-crl-file", &options->crl_file,
              "Certificate revocation list, in DER or PEM.");
   AddList(peer ? "peer-cert-allowed-hostname" : "client-cert-allowed-hostname",
@@ -78,11 +79,11 @@ void AddTlsFlags(const std::string& prefix, TlsFlags* tls, line::Flags* flags) {
           flags);
   AddList(peer ? "peer-cert-allowed-cn" : "client-cert-allowed-cn",
           &options->allowed_names,
-          std::string(peer ? ""
-                           : "Strata only (etcd accepts it only in a "
-                             "configuration file): ") +
-              "Comma-separated common names; a client certificate must have "
-              "one of them.",
+          Format("{}Comma-separated common names; a client certificate must "
+                 "have one of them.",
+                 peer ? ""
+                      : "Strata only (etcd accepts it only in a "
+                        "configuration file): "),
           flags);
   flags->Add(prefix + "auto-tls", &tls->auto_tls,
              "Generate a self-signed certificate if no files are given.");
@@ -115,8 +116,8 @@ Status ChooseCipherSuites(SharedTlsFlags* shared,
     } else if (std::ranges::count(kOfGoAlone, name) == 0) {
       return known;
     } else {
-      warnings->push_back("--cipher-suites: " + name +
-                          " is insecure and is not offered");
+      warnings->push_back(
+          Format("--cipher-suites: {} is insecure and is not offered", name));
     }
   }
   if (chosen.empty() && !shared->cipher_suites.empty()) {
@@ -138,9 +139,9 @@ Status CompleteTls(const SharedTlsFlags& shared, TlsFlags* tls) {
                    rpc::ParseTlsVersion(shared.max_version));
   if (options->max_version != rpc::TlsVersion::kUnset &&
       options->min_version > options->max_version) {
-    return InvalidArgumentError("min version (" + shared.min_version +
-                                ") is greater than max version (" +
-                                shared.max_version + ")");
+    return InvalidArgumentError(
+        Format("min version ({}) is greater than max version ({})",
+               shared.min_version, shared.max_version));
   }
   if (options->min_version == rpc::TlsVersion::k13 &&
       !shared.cipher_suites.empty()) {
@@ -172,35 +173,34 @@ Status CheckTlsFor(const std::string& prefix, const TlsFlags& tls,
       idle = encrypting;
     }
     if (idle.empty()) return Status::Ok();
-    return InvalidArgumentError(
-        idle + " has no effect, because no URL in --listen-" +
-        (prefix.empty() ? "client-" : prefix) +
-        "urls begins with https; change the URLs to https, or remove the TLS "
-        "flags of that port");
+    return InvalidArgumentError(Format(
+        "{} has no effect, because no URL in --listen-{}urls begins with "
+        "https; change the URLs to https, or remove the TLS flags of that port",
+        idle, prefix.empty() ? "client-" : prefix));
   }
   if (encrypting.empty()) {
     return InvalidArgumentError(
-        "TLS key/cert (--cert-file, --key-file) must be provided for client "
-        "url " +
-        secure->url + " with HTTPS scheme");
+        Format("TLS key/cert (--cert-file, --key-file) must be provided for "
+               "client url {} with HTTPS scheme",
+               secure->url));
   }
   if (tls.options.trusted_ca_file.empty() && !demanding.empty()) {
     return InvalidArgumentError(
-        demanding + " needs --" + prefix +
-        "trusted-ca-file, or a certificate from any CA that the system trusts "
-        "would be accepted; name your own CA");
+        Format("{} needs --{}trusted-ca-file, or a certificate from any CA "
+               "that the system trusts would be accepted; name your own CA",
+               demanding, prefix));
   }
   if (demanding.empty() && !restricting.empty()) {
     return InvalidArgumentError(
-        restricting + " has no effect, because the port asks for no " +
-        "certificate; set --" + prefix + "trusted-ca-file");
+        Format("{} has no effect, because the port asks for no certificate; "
+               "set --{}trusted-ca-file",
+               restricting, prefix));
   }
   for (const ListenUrl& url : urls) {
     if (url.tls) continue;
-    warnings->push_back(url.url +
-                        " is served without encryption and without "
-                        "certificates, unlike " +
-                        secure->url);
+    warnings->push_back(Format(
+        "{} is served without encryption and without certificates, unlike {}",
+        url.url, secure->url));
   }
   return Status::Ok();
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 
@@ -51,7 +52,8 @@ StatusOr<node::AutoCompaction> ParseCompaction(
     std::vector<std::string>* warnings) {
   const bool by_revision = Lower(mode) == "revision";
   if (!mode.empty() && Lower(mode) != "periodic" && !by_revision) {
-    return InvalidArgumentError("unknown auto-compaction-mode " + Quoted(mode));
+    return InvalidArgumentError(
+        Format("unknown auto-compaction-mode {}", Quoted(mode)));
   }
   node::AutoCompaction keep;
   if (retention.empty()) return keep;
@@ -68,9 +70,9 @@ StatusOr<node::AutoCompaction> ParseCompaction(
   const StatusOr<Duration> period =
       line::ParseDuration(retention + (plain ? "h" : ""));
   if (!period.ok() || *period < Duration::zero()) {
-    return InvalidArgumentError(
-        "auto-compaction-retention " + Quoted(retention) + " is not a valid " +
-        (by_revision ? "number of revisions" : "duration"));
+    return InvalidArgumentError(Format(
+        "auto-compaction-retention {} is not a valid {}", Quoted(retention),
+        by_revision ? "number of revisions" : "duration"));
   }
   if (!by_revision) {
     keep.period = *period;
@@ -78,10 +80,10 @@ StatusOr<node::AutoCompaction> ParseCompaction(
   }
   // etcd counts as many revisions as the duration has nanoseconds.
   keep.revisions = period->count();
-  warnings->push_back("auto-compaction-retention " + Quoted(retention) +
-                      " keeps " + std::to_string(keep.revisions) +
-                      " revisions, so nothing is compacted: a duration needs "
-                      "--auto-compaction-mode=periodic");
+  warnings->push_back(
+      Format("auto-compaction-retention {} keeps {} revisions, so nothing is "
+             "compacted: a duration needs --auto-compaction-mode=periodic",
+             Quoted(retention), keep.revisions));
   return keep;
 }
 

@@ -9,6 +9,7 @@
 #include "base/cli/flags.h"
 #include "base/cli/numbers.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/status.h"
 #include "base/strings.h"
 #include "node/state/auto_compactor.h"
@@ -31,8 +32,8 @@ auto OneOf(const std::map<std::string, Value>& choices) {
     std::vector<std::string> words;
     words.reserve(choices.size());
     for (const auto& choice : choices) words.push_back(choice.first);
-    return InvalidArgumentError("invalid value; expected one of " +
-                                Join(words, ", "));
+    return InvalidArgumentError(
+        Format("invalid value; expected one of {}", Join(words, ", ")));
   };
 }
 
@@ -46,8 +47,8 @@ void AddWord(const std::string& name, Value* target, const std::string& usual,
     const bool known = choices.contains(Lower(value));
     *target = choices.at(known ? Lower(value) : usual);
     if (!known && !value.empty()) {
-      warnings->push_back("--" + name + "=" + value +
-                          " is not recognized; using " + usual);
+      warnings->push_back(
+          Format("--{}={} is not recognized; using {}", name, value, usual));
     }
     return Status::Ok();
   });

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "cmd/utl/archive/archive_session.h"
 #include "cmd/utl/archive/commands.h"
 #include "cmd/utl/common/output.h"
@@ -81,7 +82,7 @@ line::Outcome ListArchive(const Context& context, ArchiveSession* session) {
         archive,
         survey.ranges.empty() ? LogIndex() : survey.ranges.back().last.index);
     if (!open_gap.ok()) {
-      session->Warn(open_gap.message() + ", which no base has closed");
+      session->Warn(Format("{}, which no base has closed", open_gap.message()));
     }
     for (const archive::RestorableRange& range : survey.ranges) {
       rows.push_back(RangeRow(context, timeline.record, &range, verified));
@@ -101,8 +102,8 @@ line::Outcome ListArchive(const Context& context, ArchiveSession* session) {
   };
   if (const auto cold = std::ranges::find_if(problems, is_cold);
       cold != problems.end()) {
-    session->Warn("points that need cold objects are not listed: " +
-                  cold->message());
+    session->Warn(Format("points that need cold objects are not listed: {}",
+                         cold->message()));
   }
   std::erase_if(problems, is_cold);
   return session->ReportProblems(problems);

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/cli/point_in_time.h"
 #include "base/env.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/posix/owner.h"
 #include "base/strings.h"
@@ -77,12 +78,11 @@ std::string ClusterOfOne(const node::RestoreOptions& member) {
 
 // The arguments that restore exactly this state, whatever is archived later.
 std::string ExactArguments(const archive::Origin& origin) {
-  return "--timeline " + archive::TimelineText(origin.timeline) +
-         " --to-index " + std::to_string(origin.position.index.value()) +
-         (origin.new_revision == Revision()
-              ? " --keep-revision"
-              : " --new-revision " +
-                    std::to_string(origin.new_revision.value()));
+  return Format("--timeline {} --to-index {}{}",
+                archive::TimelineText(origin.timeline), origin.position.index,
+                origin.new_revision == Revision()
+                    ? " --keep-revision"
+                    : Format(" --new-revision {}", origin.new_revision));
 }
 
 constexpr char kClusterOfOneNote[] =
@@ -136,10 +136,10 @@ class ArchiveRestore {
     Status unused = node::CheckRestoreOptions(context_.env, member).status();
     if (unused.reason() == Reason::kDirectoryNotEmpty) {
       const Status listed = context_.env->List(dir).status();
-      unused = FailedPreconditionError(
-          "--data-dir " + Quoted(dir) +
-          (listed.ok() ? " is not empty; move it away, or choose another"
-                       : " cannot be read: " + listed.message()));
+      unused = FailedPreconditionError(Format(
+          "--data-dir {}{}", Quoted(dir),
+          listed.ok() ? " is not empty; move it away, or choose another"
+                      : Format(" cannot be read: {}", listed.message())));
     }
     if (!options_.dry_run) RETURN_IF_ERROR(unused);
     // The member's ids do not depend on its directories.
@@ -154,8 +154,9 @@ class ArchiveRestore {
   Status CheckDestination() {
     if (!options_.snapshot.empty()) {
       if (!context_.env->Exists(options_.snapshot)) return Status::Ok();
-      return FailedPreconditionError("--snapshot " + Quoted(options_.snapshot) +
-                                     " exists; choose another name");
+      return FailedPreconditionError(
+          Format("--snapshot {} exists; choose another name",
+                 Quoted(options_.snapshot)));
     }
     RETURN_IF_ERROR(CheckNewMember());
     ASSIGN_OR_RETURN(
@@ -179,9 +180,9 @@ class ArchiveRestore {
     RETURN_IF_ERROR(time.status().WithContext("--to"));
     if (has_peers_ && time->local) {
       return InvalidArgumentError(
-          "--to " + Quoted(*options_.to_time) +
-          " has no time zone, and the members' zones may differ; append Z for "
-          "UTC, or an offset such as +01:00");
+          Format("--to {} has no time zone, and the members' zones may differ; "
+                 "append Z for UTC, or an offset such as +01:00",
+                 Quoted(*options_.to_time)));
     }
     RETURN_IF_ERROR(archive::CheckRestoreTime(session_.catalog(), time->nanos,
                                               began_, "--to",
@@ -202,10 +203,11 @@ class ArchiveRestore {
       return plan;
     }
     return FailedPreconditionError(
-        plan.status().message() +
-        ".\nA cluster with these members was restored before. To restore a "
-        "member that has not yet started in it, use:\n  " +
-        ExactArguments(catalog.timelines.back().record.parent));
+        Format("{}.\n"
+               "A cluster with these members was restored before. To restore a "
+               "member that has not yet started in it, use:\n  {}",
+               plan.status().message(),
+               ExactArguments(catalog.timelines.back().record.parent)));
   }
 
   // Whether a restore with the same cluster flags began `timeline`.
@@ -253,9 +255,9 @@ class ArchiveRestore {
         std::ranges::any_of(session_.catalog().timelines, joins)) {
       return Status::Ok();
     }
-    return InvalidArgumentError("--new-revision must be above " +
-                                std::to_string(highest.value()) +
-                                ", the highest revision in the archive");
+    return InvalidArgumentError(Format(
+        "--new-revision must be above {}, the highest revision in the archive",
+        highest));
   }
 
   // Refuses arguments that could mean another state on another member.
@@ -266,22 +268,21 @@ class ArchiveRestore {
     }
     const archive::TimelineInfo& newest = session_.catalog().timelines.back();
     if (IsOfThisCluster(newest)) {
-      return FailedPreconditionError(
+      return FailedPreconditionError(Format(
           "a cluster with these members was restored before, and has archived "
-          "timeline " +
-          archive::TimelineText(newest.id()) + " since " +
-          archive::TimeText(newest.record.created) +
-          ".\nTo restore a member that has not yet started in it, use:\n  " +
-          ExactArguments(newest.record.parent) +
-          "\nTo replace that cluster, use on every member:\n  " +
-          ExactArguments(origin_));
+          "timeline {} since {}.\n"
+          "To restore a member that has not yet started in it, use:\n  {}\n"
+          "To replace that cluster, use on every member:\n  {}",
+          archive::TimelineText(newest.id()),
+          archive::TimeText(newest.record.created),
+          ExactArguments(newest.record.parent), ExactArguments(origin_)));
     }
     if (!is_relative_) return Status::Ok();
     return InvalidArgumentError(
-        "--to " + Quoted(*options_.to_time) +
-        " would be another point on each member. It is now " +
-        archive::PositionText(plan_.end) + "; use on every member:\n  " +
-        ExactArguments(origin_));
+        Format("--to {} would be another point on each member. It is now {}; "
+               "use on every member:\n  {}",
+               Quoted(*options_.to_time), archive::PositionText(plan_.end),
+               ExactArguments(origin_)));
   }
 
   Status Restore() {

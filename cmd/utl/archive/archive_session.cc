@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "base/format.h"
 #include "base/random.h"
 #include "cmd/common/archive_flags.h"
 #include "cmd/ctl/live/interrupts.h"
@@ -62,9 +63,8 @@ Status ArchiveSession::ShowProgress(const archive::Progress& progress) {
                static_cast<double>(std::max<uint64_t>(progress.total, 1)));
   std::string bar(static_cast<size_t>(fraction * kWidth), '#');
   bar.resize(kWidth, '.');
-  bar_->Say("[" + bar + "] " +
-            std::to_string(static_cast<int>(fraction * 100)) + "% " +
-            std::string(progress.phase));
+  bar_->Say(Format("[{}] {}% {}", bar, static_cast<int>(fraction * 100),
+                   progress.phase));
   return Status::Ok();
 }
 
@@ -89,8 +89,8 @@ Status ArchiveSession::ReportProblems(const std::vector<Status>& problems) {
     *context_.err << "problem: " << text << "\n";
     ++count;
   }
-  std::string summary = archive().UrlOf("") + " has " + std::to_string(count) +
-                        (count == 1 ? " problem" : " problems");
+  std::string summary = Format("{} has {}{}", archive().UrlOf(""), count,
+                               count == 1 ? " problem" : " problems");
   return std::ranges::all_of(problems, archive::IsLockedObject)
              ? FailedPreconditionError(std::move(summary))
              : DataLossError(std::move(summary));

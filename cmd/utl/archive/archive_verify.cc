@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "cmd/utl/archive/archive_session.h"
 #include "cmd/utl/archive/commands.h"
 #include "cmd/utl/common/output.h"
@@ -59,11 +60,12 @@ Status CheckReachesEnd(const archive::Archive& archive,
                        const archive::TimelineInfo& newest,
                        const archive::Verification& result) {
   const std::string url = archive.UrlOf(archive::TimelineFolder(newest.id()));
-  if (!result.restored) return NotFoundError(url + " has no base yet");
+  if (!result.restored) return NotFoundError(Format("{} has no base yet", url));
   const Status end =
       result.restored->index >= newest.End().index
           ? newest.CheckEnd(archive)
-          : OutOfRangeError(url + " has a gap that no base has closed yet");
+          : OutOfRangeError(
+                Format("{} has a gap that no base has closed yet", url));
   return end.ok() ? end : archive::WithLastPoint(end, *result.restored);
 }
 
@@ -96,8 +98,10 @@ void RecordFailure(archive::VerifyFailure failure, ArchiveSession* session) {
   failure.time = session->WallNow();
   const Status put = session->archive().PutVerifyFailure(failure);
   if (put.ok()) return;
-  session->Warn("the server will not learn of this failure: " + put.message() +
-                "; run `stratactl archive base`");
+  session->Warn(
+      Format("the server will not learn of this failure: {}; run `stratactl "
+             "archive base`",
+             put.message()));
 }
 
 // Intact timelines are not enough for an unattended restore.
@@ -105,8 +109,8 @@ void WarnIfAmbiguous(ArchiveSession* session) {
   const auto chosen =
       archive::ChooseTimeline(session->archive(), session->catalog(), {});
   if (chosen.status().reason() != Reason::kTimelineRequired) return;
-  session->Warn("a restore without --timeline would fail: " +
-                chosen.status().message());
+  session->Warn(Format("a restore without --timeline would fail: {}",
+                       chosen.status().message()));
 }
 
 line::Outcome VerifyArchive(const Context& context,

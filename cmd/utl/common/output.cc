@@ -8,6 +8,7 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/strings.h"
 
@@ -117,7 +118,7 @@ line::Outcome PrintSummary(const Context& context,
   std::vector<std::string> header, row;
   for (const SummaryField& field : fields) {
     json[field.json_name] = field.value;
-    lines += Dump(field.field_name) + " : " + CellText(field.value) + "\n";
+    lines += Format("{} : {}\n", Dump(field.field_name), CellText(field.value));
     header.push_back(field.header);
     row.push_back(field.text);
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace strata::utl {
@@ -39,11 +40,10 @@ void Progress::Add(uint64_t count) {
         took * static_cast<double>(total_ - done_) /
         static_cast<double>(done_));
     if (took >= kEstimateAfter && seconds < std::chrono::hours(24 * 30))
-      left = ", about " + DurationText(seconds) + " left";
+      left = Format(", about {} left", DurationText(seconds));
   }
-  Show(std::to_string(done_) + " of " + std::to_string(total_) + " " + unit_ +
-       ", " + std::to_string(std::min<uint64_t>(100, done_ * 100 / total_)) +
-       "%" + left);
+  Show(Format("{} of {} {}, {}%{}", done_, total_, unit_,
+              std::min<uint64_t>(100, done_ * 100 / total_), left));
 }
 
 void Progress::Say(const std::string& text) {

@@ -1,5 +1,6 @@
 #include "cmd/utl/common/target.h"
 
+#include "base/format.h"
 #include "engine/backends/backend_dir.h"
 #include "node/common/layout.h"
 #include "snapshot/db_snapshot.h"
@@ -17,19 +18,19 @@ StatusOr<std::string> DatabaseFileIn(Env* env, const std::string& data_dir) {
   if (!env->Exists(path) && env->Exists(engine::BackendPath(
                                 SnapIn(data_dir), BackendKind::kLevelDb))) {
     return FailedPreconditionError(
-        data_dir +
-        " uses the LevelDB backend and has no db file; to convert it, run "
-        "stratautl db convert --to btree");
+        Format("{} uses the LevelDB backend and has no db file; to convert it, "
+               "run stratautl db convert --to btree",
+               data_dir));
   }
   return path;
 }
 
 Status CheckOne(const Target& target, const std::string& what) {
   if (target.file.empty() == target.data_dir.empty()) {
-    return InvalidArgumentError(target.file.empty()
-                                    ? "specify a " + what + " or --data-dir"
-                                    : "specify either a " + what +
-                                          " or --data-dir, not both");
+    return InvalidArgumentError(
+        target.file.empty()
+            ? Format("specify a {} or --data-dir", what)
+            : Format("specify either a {} or --data-dir, not both", what));
   }
   return Status::Ok();
 }
@@ -38,8 +39,9 @@ Status CheckOne(const Target& target, const std::string& what) {
 
 void AddTarget(Command* command, Target* target, const std::string& what) {
   command->positionals.Add(what, &target->file, "Path to inspect");
-  command->flags.Add("data-dir", &target->data_dir,
-                     "A data directory, not in use, instead of " + what);
+  command->flags.Add(
+      "data-dir", &target->data_dir,
+      Format("A data directory, not in use, instead of {}", what));
 }
 
 std::string DatabaseIn(const std::string& data_dir) {
@@ -65,10 +67,10 @@ bool IsBackupFile(Env* env, const std::string& path) {
 
 Status RefuseBackupFile(Env* env, const std::string& path) {
   if (!IsBackupFile(env, path)) return Status::Ok();
-  return FailedPreconditionError(
-      path +
-      " is a backup file, which can only be read, and not through --data-dir; "
-      "`stratautl snapshot restore` makes a data directory of it");
+  return FailedPreconditionError(Format(
+      "{} is a backup file, which can only be read, and not through "
+      "--data-dir; `stratautl snapshot restore` makes a data directory of it",
+      path));
 }
 
 std::string DataDirOf(Env* env, const Target& target) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/target.h"
 #include "cmd/utl/inspect/commands.h"
@@ -38,9 +39,9 @@ void ReadTable(engine::Table table, DbReader* reader,
                                static_cast<int>(record.value.size()))) {
       (*messages)[std::string(record.key)] = std::move(message);
     } else {
-      reader->faults()->Add(
-          DataLossError(std::string(engine::TableName(table)) + ": " +
-                        Printable(record.key) + " cannot be read"));
+      reader->faults()->Add(DataLossError(Format("{}: {} cannot be read",
+                                                 engine::TableName(table),
+                                                 Printable(record.key))));
     }
     return true;
   });
@@ -105,9 +106,9 @@ std::string RangeText(const authpb::Permission& permission) {
   std::string key = Printable(permission.key());
   if (permission.range_end().empty()) return key;
   if (permission.range_end() == std::string(1, '\0')) {
-    return "from " + key + " on";
+    return Format("from {} on", key);
   }
-  return key + " to " + Printable(permission.range_end());
+  return Format("{} to {}", key, Printable(permission.range_end()));
 }
 
 void AddRole(const std::string& name, const AuthTables& tables, Rows* rows) {
@@ -159,8 +160,9 @@ Status ShowUser(const Context& context, const AuthArguments& given) {
                    ReadTables(context, options.target));
   const auto user = tables.users.find(options.user);
   if (user == tables.users.end()) {
-    return NotFoundError("there is no user " + Printable(options.user) +
-                         "; 'stratautl auth users' lists them");
+    return NotFoundError(
+        Format("there is no user {}; 'stratautl auth users' lists them",
+               Printable(options.user)));
   }
   Rows rows = PermissionRows(context);
   for (const std::string& role : user->second.roles()) {
@@ -186,8 +188,8 @@ void AddAuth(Command* root) {
     auto options = std::make_shared<AuthArguments>();
     Command* const command = auth->Add(name, about);
     AddTarget(command, &options->target, "FILE");
-    command->notes = std::string("Example:\n\n  stratautl auth ") + name +
-                     " data/member/snap/db";
+    command->notes =
+        Format("Example:\n\n  stratautl auth {} data/member/snap/db", name);
     SetRun(command, options, run);
   }
   auto options = std::make_shared<AuthArguments>();

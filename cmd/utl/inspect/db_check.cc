@@ -1,3 +1,4 @@
+#include "base/format.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/progress.h"
 #include "cmd/utl/common/target.h"
@@ -86,9 +87,8 @@ Status CheckFile(const Context& context, const Target& target) {
   RETURN_IF_ERROR(check.Run(context));
   check.Print(context);
   if (check.whole()) return Status::Ok();
-  return DataLossError(path +
-                       " is damaged: " + std::to_string(check.fault_count()) +
-                       (check.fault_count() == 1 ? " fault" : " faults"));
+  return DataLossError(Format("{} is damaged: {}{}", path, check.fault_count(),
+                              check.fault_count() == 1 ? " fault" : " faults"));
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/format.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/target.h"
 #include "cmd/utl/inspect/commands.h"
@@ -57,8 +58,8 @@ Json RecordJson(const std::string& bucket, const Record& record, bool secrets) {
   if (secrets || bucket != engine::TableName(engine::Table::kAuthUsers)) {
     json["value"] = EncodeBase64(record.value);
   }
-  json["meaning"] = DescribeKey(bucket, record.key) + ": " +
-                    DescribeValue(bucket, record.key, record.value);
+  json["meaning"] = Format("{}: {}", DescribeKey(bucket, record.key),
+                           DescribeValue(bucket, record.key, record.value));
   return json;
 }
 

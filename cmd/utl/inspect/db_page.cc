@@ -1,3 +1,4 @@
+#include "base/format.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/target.h"
 #include "cmd/utl/inspect/commands.h"
@@ -30,17 +31,17 @@ std::string RoleText(const engine::btree::PageMap& map, uint64_t asked,
   std::string text = PageRoleName(use.role);
   if (use.role == PageRole::kFree) text += ", with its previous content";
   if (asked != first) {
-    text = "overflow " + std::to_string(asked - first) + " of page " +
-           std::to_string(first) + ", a " + text;
+    text = Format("overflow {} of page {}, a {}", asked - first, first, text);
   }
   if (use.role == PageRole::kBranch || use.role == PageRole::kLeaf ||
       use.role == PageRole::kDamaged) {
     const std::string& bucket = map.buckets[use.bucket];
     if (use.role != PageRole::kDamaged) {
-      text += bucket.empty() ? " of the root bucket" : " of bucket " + bucket;
+      text += bucket.empty() ? " of the root bucket"
+                             : Format(" of bucket {}", bucket);
     }
     if (use.parent != engine::btree::PageId()) {
-      text += ", child of page " + std::to_string(use.parent.value());
+      text += Format(", child of page {}", use.parent);
     }
   }
   return text;
@@ -121,9 +122,8 @@ Status ShowPage(const Context& context, const PageArguments& options) {
   ASSIGN_OR_RETURN(const auto file, OpenInspection(context, path, &faults));
   if (options.page >= file->pages()) {
     return OutOfRangeError(
-        path + " offset " + std::to_string(file->file_bytes()) +
-        ": there is no page " + std::to_string(options.page) +
-        "; the page count is " + std::to_string(file->pages()));
+        Format("{} offset {}: there is no page {}; the page count is {}", path,
+               file->file_bytes(), options.page, file->pages()));
   }
   const Whole whole = FindWhole(context, *file, options.page, &faults);
   const uint64_t offset = whole.first * file->page_size();

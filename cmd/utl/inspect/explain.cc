@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "cmd/utl/readers/describe.h"
 #include "engine/btree/page/checksum.h"
 
@@ -33,7 +34,7 @@ std::string FlagsText(uint16_t flags) {
     case engine::btree::kFreelistPage:
       return "16, freelist";
     default:
-      return Number(flags) + ", unknown page type";
+      return Format("{}, unknown page type", Number(flags));
   }
 }
 
@@ -43,13 +44,13 @@ std::string NestedName(const std::string& bucket, std::string_view name) {
 
 std::string ElementText(const Item& item, bool leaf, uint64_t key_at) {
   std::string text =
-      "key at " + Number(key_at) + ", " + Number(item.key.size()) + " bytes, ";
-  if (!leaf) return text + "child page " + Number(item.child.value());
+      Format("key at {}, {} bytes, ", Number(key_at), Number(item.key.size()));
+  if (!leaf) return Format("{}child page {}", text, Number(item.child.value()));
   if (item.flags == engine::btree::kBucketFlag) text += "a bucket, ";
   if (item.flags > engine::btree::kBucketFlag) {
-    text += "unknown flags " + Number(item.flags) + ", ";
+    text += Format("unknown flags {}, ", Number(item.flags));
   }
-  return text + "value of " + Number(item.value.size()) + " bytes";
+  return Format("{}value of {} bytes", text, Number(item.value.size()));
 }
 
 // "3-5 9 and 2 more runs".
@@ -69,7 +70,7 @@ std::string RunsText(std::string_view ids) {
     if (last > first) text += "-" + Number(last);
   }
   if (runs > kRunsShown) {
-    text += " and " + Number(runs - kRunsShown) + " more runs";
+    text += Format(" and {} more runs", Number(runs - kRunsShown));
   }
   return text;
 }
@@ -87,8 +88,9 @@ void PageExplainer::AddHeader(uint64_t at, const std::string& label,
                               uint64_t page_id) {
   const auto header = Load<PageHeader>(bytes_.data() + at);
   std::string id = Number(header.id);
-  if (header.id != page_id) id += ": wrong, expected " + Number(page_id);
-  Add(at, 8, label + "page id", id);
+  if (header.id != page_id)
+    id += Format(": wrong, expected {}", Number(page_id));
+  Add(at, 8, Format("{}page id", label), id);
   Add(at + 8, 2, label + "flags", FlagsText(header.flags));
   Add(at + 10, 2, label + "count", Number(header.count));
   Add(at + 12, 4, label + "overflow", Number(header.overflow));
@@ -110,15 +112,16 @@ void PageExplainer::AddMeta() {
       {4, "version", Number(meta.version)},
       {4, "page size", Number(meta.page_size)},
       {4, "flags", Number(meta.flags)},
-      {8, "root", "page " + Number(meta.root.root)},
+      {8, "root", Format("page {}", Number(meta.root.root))},
       {8, "sequence", Number(meta.root.sequence)},
-      {8, "freelist", no_list ? "not stored" : "page " + Number(meta.freelist)},
-      {8, "high water", Number(meta.high_water) + " pages"},
+      {8, "freelist",
+       no_list ? "not stored" : Format("page {}", Number(meta.freelist))},
+      {8, "high water", Format("{} pages", Number(meta.high_water))},
       {8, "transaction", Number(meta.tx)},
       {8, "checksum",
-       HexId(meta.checksum) + (meta.checksum == sum
-                                   ? ", valid"
-                                   : ": wrong, expected " + HexId(sum))},
+       HexId(meta.checksum) +
+           (meta.checksum == sum ? ", valid"
+                                 : Format(": wrong, expected {}", HexId(sum)))},
   };
   uint64_t at = kHeaderBytes;
   for (const Field& field : fields) {
@@ -183,14 +186,14 @@ void PageExplainer::AddElements(uint64_t at, uint64_t end,
     const std::string number = std::to_string(i);
     Item item;
     if (!page.Get(i, &item)) {
-      Add(element, kElementBytes, label + "element " + number,
+      Add(element, kElementBytes, Format("{}element {}", label, number),
           "points outside the page");
       continue;
     }
     const uint64_t key_at = item.key.data() - bytes_.data();
-    Add(element, kElementBytes, label + "element " + number,
+    Add(element, kElementBytes, Format("{}element {}", label, number),
         ElementText(item, page.is_leaf(), offset_ + key_at));
-    Add(key_at, item.key.size(), label + "key " + number,
+    Add(key_at, item.key.size(), Format("{}key {}", label, number),
         DescribeKey(bucket, item.key));
     AddValue(item, key_at + item.key.size(), label, number, bucket);
   }
@@ -206,9 +209,9 @@ void PageExplainer::AddValue(const Item& item, uint64_t at,
                              const std::string& bucket) {
   if (item.flags == engine::btree::kBucketFlag &&
       item.value.size() >= sizeof(engine::btree::BucketHeader)) {
-    AddBucket(item, at, label + "value " + number + ": ", bucket);
+    AddBucket(item, at, Format("{}value {}: ", label, number), bucket);
   } else {
-    Add(at, item.value.size(), label + "value " + number,
+    Add(at, item.value.size(), Format("{}value {}", label, number),
         DescribeValue(bucket, item.key, item.value));
   }
 }
@@ -219,7 +222,7 @@ void PageExplainer::AddBucket(const Item& item, uint64_t at,
   const auto header = Load<engine::btree::BucketHeader>(item.value.data());
   Add(at, 8, label + "root",
       header.root == 0 ? "0, inline: a leaf follows"
-                       : "page " + Number(header.root));
+                       : Format("page {}", Number(header.root)));
   Add(at + 8, 8, label + "sequence", Number(header.sequence));
   const uint64_t inner = at + sizeof header;
   const uint64_t end = at + item.value.size();

@@ -1,3 +1,4 @@
+#include "base/format.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/target.h"
 #include "cmd/utl/inspect/commands.h"
@@ -56,8 +57,8 @@ Status CheckWal(const Context& context, const Target& target) {
     PrintFields(context, json);
   }
   if (report.whole()) return Status::Ok();
-  return DataLossError(path +
-                       " is damaged: " + report.faults.front().message());
+  return DataLossError(
+      Format("{} is damaged: {}", path, report.faults.front().message()));
 }
 
 }  // namespace

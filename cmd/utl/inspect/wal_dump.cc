@@ -1,4 +1,5 @@
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/wire.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/target.h"
@@ -39,8 +40,8 @@ std::string MetadataText(std::string_view data) {
   wire::Field field;
   std::string text;
   while (reader.Next(&field)) {
-    if (field.number == 1) text += "member " + HexId(field.varint);
-    if (field.number == 2) text += ", cluster " + HexId(field.varint);
+    if (field.number == 1) text += Format("member {}", HexId(field.varint));
+    if (field.number == 2) text += Format(", cluster {}", HexId(field.varint));
   }
   return reader.ok() ? text : Printable(data);
 }
@@ -48,7 +49,7 @@ std::string MetadataText(std::string_view data) {
 std::string IdsText(const char* what, const std::vector<MemberId>& ids) {
   std::string text;
   for (const MemberId id : ids) text += " " + HexId(id.value());
-  return text.empty() ? "" : std::string(", ") + what + text;
+  return text.empty() ? "" : Format(", {}{}", what, text);
 }
 
 // Describes one entry of the log for printing. Unless the log belongs to a
@@ -59,7 +60,7 @@ Parts EntryParts(std::string_view data, bool is_of_store) {
   std::string meaning =
       is_of_store ? DescribeEntry(*entry) : Printable(entry->data, 200);
   if (entry->type != raft::EntryType::kNormal) {
-    meaning = EntryTypeName(entry->type) + ": " + meaning;
+    meaning = Format("{}: {}", EntryTypeName(entry->type), meaning);
   }
   return {entry->index.value(), entry->term.value(), meaning};
 }
@@ -67,9 +68,9 @@ Parts EntryParts(std::string_view data, bool is_of_store) {
 Parts StateParts(std::string_view data) {
   const auto state = raft::DecodeHardState(data);
   if (!state.ok()) return {nullptr, nullptr, state.status().message()};
-  return {nullptr, state->term.value(),
-          "vote " + HexId(state->vote.value()) + ", commit " +
-              std::to_string(state->commit.value())};
+  return {
+      nullptr, state->term.value(),
+      Format("vote {}, commit {}", HexId(state->vote.value()), state->commit)};
 }
 
 Parts SnapshotParts(std::string_view data, std::string_view metadata) {

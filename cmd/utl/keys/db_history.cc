@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "cmd/utl/keys/commands.h"
 #include "library/embedded/open.h"
@@ -68,8 +69,8 @@ StatusOr<std::unique_ptr<Db>> OpenHistory(const Context& context,
                                           const LiveTarget& target) {
   if (!target.file.empty() && !context.env->Exists(target.file)) {
     return NotFoundError(
-        target.file +
-        " does not exist; specify a data directory or a backup file");
+        Format("{} does not exist; specify a data directory or a backup file",
+               target.file));
   }
   ASSIGN_OR_RETURN(const auto store, LocateStore(context, target));
   if (store.is_file) {
@@ -108,9 +109,9 @@ StatusOr<LiveTarget> SplitArguments(const Context& context, LiveTarget target,
     return target;
   }
   if (context.arguments.size() > 2) {
-    return InvalidArgumentError(
-        "unexpected argument " + Quoted(context.arguments[2]) +
-        "; KIND NAME needs --namespace or --kubernetes");
+    return InvalidArgumentError(Format(
+        "unexpected argument {}; KIND NAME needs --namespace or --kubernetes",
+        Quoted(context.arguments[2])));
   }
   if (context.arguments.size() == 1 && target.data_dir.empty()) {
     target.file = context.arguments[0];

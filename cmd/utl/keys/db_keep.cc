@@ -4,6 +4,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "base/format.h"
 #include "cmd/history/purge.h"
 #include "cmd/history/rules.h"
 #include "cmd/utl/common/output.h"
@@ -26,9 +27,10 @@ Status RefuseAbsentArchive(Env* env, const Target& target, const Db& store) {
   if (!env->Exists(bookmark) || store.GetArchiveStatus().ok())
     return Status::Ok();
   return FailedPreconditionError(
-      "this store has an archive, which would miss the purge, and then refuse "
-      "all earlier points; purge in the store's program, or remove " +
-      bookmark + " if the archive is no longer used");
+      Format("this store has an archive, which would miss the purge, and then "
+             "refuse all earlier points; purge in the store's program, or "
+             "remove {} if the archive is no longer used",
+             bookmark));
 }
 
 // The last argument is DIR, unless --data-dir is given.
@@ -93,8 +95,8 @@ void AddDbKeep(Command* db) {
       keep->Add("set [--prefix PREFIX] [DIR]",
                 "CHANGES THE STORE: set or replace a prefix's rule");
   AddRuleFlags(rule.get(), &set->flags);
-  set->notes = std::string(kClosedOrShared) +
-               "  stratautl db keep set --prefix conf/ --age 1y data";
+  set->notes = Format("{}  stratautl db keep set --prefix conf/ --age 1y data",
+                      kClosedOrShared);
   RunOnStore(set, rule, history::SetKeepRules);
 
   const auto names = std::make_shared<history::KeepFlags>();
@@ -102,8 +104,8 @@ void AddDbKeep(Command* db) {
       keep->Add("remove [--prefix PREFIX] [DIR]",
                 "CHANGES THE STORE: remove a prefix's rule");
   AddRuleNames(names.get(), &remove->flags);
-  remove->notes = std::string(kClosedOrShared) +
-                  "  stratautl db keep remove --prefix conf/ data";
+  remove->notes = Format("{}  stratautl db keep remove --prefix conf/ data",
+                         kClosedOrShared);
   RunOnStore(remove, names, history::RemoveKeepRules);
 
   const auto target = std::make_shared<LiveTarget>();
@@ -121,9 +123,9 @@ void AddDbPurge(Command* db) {
   Command* const purge = db->Add("purge KEY... [DIR]",
                                  "CHANGES THE STORE: remove the past of keys");
   AddPurgeFlags(flags.get(), &purge->flags);
-  purge->notes =
-      std::string(history::kPurgeNotes) + "\n" + kClosedOrShared +
-      "  stratautl db purge --prefix users/17/ --prefix users/42/ data";
+  purge->notes = Format(
+      "{}\n{}  stratautl db purge --prefix users/17/ --prefix users/42/ data",
+      history::kPurgeNotes, kClosedOrShared);
   RunOnStore(purge, flags, history::RunPurge);
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "cmd/history/suggest.h"
 #include "cmd/utl/common/output.h"
@@ -68,8 +69,8 @@ StatusOr<KeySource> OpenKeySource(const Context& context,
   if (!IsLockHeld(file.status())) return file.status();
   auto live = OpenLiveStore(context, target);
   if (live.ok()) return KeySource{.live = *std::move(live)};
-  return file.status().WithMessage(file.status().message() + "; " +
-                                   live.status().message());
+  return file.status().WithMessage(
+      Format("{}; {}", file.status().message(), live.status().message()));
 }
 
 // Errors have the server's text.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/cli/confirm.h"
+#include "base/format.h"
 #include "cmd/history/coverage.h"
 #include "cmd/history/revert.h"
 #include "cmd/history/suggest.h"
@@ -211,11 +212,12 @@ void AddDbRevert(Command* db) {
   command->positionals.Add("REVISION", &revert->word, "The revision");
   AddWriteTarget(command, &revert->target);
   history::AddRevertFlags(revert.get(), &command->flags);
-  command->notes =
-      std::string(history::kRevertNotes) +
-      "\nExcept for a dry run, the store must be closed, or open as shared.\n"
-      "Example:\n\n"
-      "  stratautl db revert 218 -p data";
+  command->notes = Format(
+      "{}\n"
+      "Except for a dry run, the store must be closed, or open as "
+      "shared.\nExample:\n\n"
+      "  stratautl db revert 218 -p data",
+      history::kRevertNotes);
   command->run = [revert](const Context& context) {
     return RunDbRevert(context, *revert);
   };

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "cmd/history/suggest.h"
 #include "cmd/utl/common/output.h"
@@ -38,9 +39,10 @@ StatusOr<DbOptions> ExclusiveOptions(Env* env, const std::string& directory,
   ASSIGN_OR_RETURN(const auto backend,
                    engine::FindBackend(env, SnapIn(directory)));
   if (!backend && !create && !env->Exists(WalIn(directory))) {
-    return NotFoundError(directory +
-                         " holds no store; check the path, or create one with "
-                         "db put --create or db import --create");
+    return NotFoundError(
+        Format("{} holds no store; check the path, or create one with db put "
+               "--create or db import --create",
+               directory));
   }
   DbOptions options = {.backend = backend.value_or(BackendKind::kBtree),
                        .env = env,
@@ -174,10 +176,10 @@ StatusOr<std::unique_ptr<Db>> OpenToWrite(Env* env, const WriteTarget& target) {
   auto db = Db::Open(directory, options);
   if (db.status().reason() == Reason::kClusterDirectory) {
     return db.status().WithMessage(
-        directory +
-        " belongs to a cluster with several members, and a write to one "
-        "member's files would not reach the others; write to the running "
-        "cluster with stratactl");
+        Format("{} belongs to a cluster with several members, and a write to "
+               "one member's files would not reach the others; write to the "
+               "running cluster with stratactl",
+               directory));
   }
   const std::string meeting_place =
       node::layout::InMember(directory, node::layout::kProcesses);

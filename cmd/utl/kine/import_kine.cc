@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/logger.h"
 #include "cmd/utl/kine/commands.h"
 #include "cmd/utl/replication/transfer.h"
@@ -47,17 +48,17 @@ Status ForEachMovedKey(KineTable* table, std::string from, std::string to,
     if (!kv.key.starts_with(from)) {
       if (!kv.key.starts_with(to)) return visit(kv);
       return FailedPreconditionError(
-          "kine's key " + Printable(kv.key) +
-          " is under --to-prefix already, where a moved key could replace it; "
-          "choose another prefix");
+          Format("kine's key {} is under --to-prefix already, where a moved "
+                 "key could replace it; choose another prefix",
+                 Printable(kv.key)));
     }
     found = true;
     if (from != to && IsBoundToItsKey(kv.value)) {
       return FailedPreconditionError(
-          "Kubernetes cannot decrypt values of aesgcm or kms under another "
-          "prefix, such as " +
-          Printable(kv.key) +
-          "; store them unencrypted first, or omit --to-prefix");
+          Format("Kubernetes cannot decrypt values of aesgcm or kms under "
+                 "another prefix, such as {}; store them unencrypted first, or "
+                 "omit --to-prefix",
+                 Printable(kv.key)));
     }
     const std::string key = to + std::string(kv.key.substr(from.size()));
     kv.key = key;
@@ -65,8 +66,9 @@ Status ForEachMovedKey(KineTable* table, std::string from, std::string to,
   }));
   if (found) return Status::Ok();
   return FailedPreconditionError(
-      "kine has no key under " + Printable(from) +
-      "; set --from-prefix to the API server's --etcd-prefix");
+      Format("kine has no key under {}; set --from-prefix to the API server's "
+             "--etcd-prefix",
+             Printable(from)));
 }
 
 // Writes the keys and their leases to a new database, and returns the number of

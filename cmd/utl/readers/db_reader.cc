@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "engine/btree/cursor.h"
 #include "engine/btree/zstd/catalog.h"
 #include "engine/meta.h"
@@ -43,9 +44,9 @@ void FaultLog::Add(const Status& fault) {
 
 Status FaultLog::Result(const std::string& path) const {
   if (count_ == 0) return Status::Ok();
-  return DataLossError(path + " is damaged: " + std::to_string(count_) +
-                       (count_ == 1 ? " fault" : " faults") +
-                       "; what is shown may be incomplete or wrong");
+  return DataLossError(
+      Format("{} is damaged: {}{}; what is shown may be incomplete or wrong",
+             path, count_, count_ == 1 ? " fault" : " faults"));
 }
 
 engine::btree::PageMap MapTree(const Context& context,
@@ -79,7 +80,7 @@ StatusOr<std::unique_ptr<DbReader>> DbReader::Open(const Context& context,
   ASSIGN_OR_RETURN(auto file, OpenInspection(context, path, &faults));
   const int newest = file->metas().Newest();
   if (newest < 0) {
-    return DataLossError(path + ": no valid meta page");
+    return DataLossError(Format("{}: no valid meta page", path));
   }
   const engine::btree::Tree tree = file->TreeOf(newest);
   RETURN_IF_ERROR(CheckLink(tree.raw, RootOf(tree.meta, tree.mark)));
@@ -171,13 +172,12 @@ void DbReader::ForEachStored(std::string_view bucket,
 void DbReader::ForEachChange(
     const std::function<bool(const ChangeRecord&)>& visit) {
   ForEach(engine::TableName(engine::Table::kKey), [&](const Record& record) {
-    const std::string where =
-        "element " + std::to_string(record.element) + ": ";
+    const std::string where = Format("element {}: ", record.element);
     ChangeRecord change;
     if (!engine::ParseRevisionKey(record.key, &change.id, &change.tombstone)) {
       faults_.Add(tree_.source.Damaged(
           record.page,
-          where + "key " + Printable(record.key) + " is not a revision"));
+          Format("{}key {} is not a revision", where, Printable(record.key))));
       return true;
     }
     const StatusOr<KeyValue> kv = engine::DecodeKeyValue(record.value);

@@ -3,6 +3,7 @@
 #include <variant>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "cmd/utl/readers/describe.h"
 #include "node/cluster/lineage/history.h"
@@ -18,34 +19,35 @@ using etcdserverpb::InternalRaftRequest;
 constexpr size_t kShown = 64;
 
 std::string Count(int count, const std::string& what) {
-  return std::to_string(count) + " " + what;
+  return Format("{} {}", count, what);
 }
 
 // Formats a range: "a" to "b". In etcd, an end of "\0" means unbounded.
 std::string RangeText(const std::string& key, const std::string& end) {
   if (end.empty()) return QuotedShort(key);
-  if (end == std::string(1, '\0')) return "from " + QuotedShort(key);
-  return QuotedShort(key) + " to " + QuotedShort(end);
+  if (end == std::string(1, '\0')) return Format("from {}", QuotedShort(key));
+  return Format("{} to {}", QuotedShort(key), QuotedShort(end));
 }
 
 std::string PutText(const etcdserverpb::PutRequest& put) {
-  std::string text = "put " + QuotedShort(put.key()) + ", value of " +
-                     std::to_string(put.value().size()) + " bytes";
+  std::string text = Format("put {}, value of {} bytes", QuotedShort(put.key()),
+                            put.value().size());
   if (put.lease() != 0) {
-    text += ", lease " + HexId(static_cast<uint64_t>(put.lease()));
+    text += Format(", lease {}", HexId(static_cast<uint64_t>(put.lease())));
   }
   return text;
 }
 
 std::string TxnText(const etcdserverpb::TxnRequest& txn) {
-  return "txn of " + Count(txn.compare_size(), "compares, ") +
-         Count(txn.success_size(), "operations on success, ") +
-         Count(txn.failure_size(), "on failure");
+  return Format("txn of {}{}{}", Count(txn.compare_size(), "compares, "),
+                Count(txn.success_size(), "operations on success, "),
+                Count(txn.failure_size(), "on failure"));
 }
 
 std::string V2Text(const etcdserverpb::Request& request) {
-  return "v2 " + request.method() + " " + Printable(request.path(), kShown) +
-         " " + Printable(request.val(), 2 * kShown);
+  return Format("v2 {} {} {}", request.method(),
+                Printable(request.path(), kShown),
+                Printable(request.val(), 2 * kShown));
 }
 
 // Masks passwords and tokens, which a dump of the log must not reveal.
@@ -87,15 +89,15 @@ std::string RequestText(const InternalRaftRequest& request) {
   }
   if (request.has_v2()) return V2Text(request.v2());
   if (request.has_delete_range()) {
-    return "delete " + RangeText(request.delete_range().key(),
-                                 request.delete_range().range_end());
+    return Format("delete {}", RangeText(request.delete_range().key(),
+                                         request.delete_range().range_end()));
   }
   if (request.has_range()) {
-    return "range " +
-           RangeText(request.range().key(), request.range().range_end());
+    return Format("range {}", RangeText(request.range().key(),
+                                        request.range().range_end()));
   }
   if (request.has_compaction()) {
-    return "compact at " + std::to_string(request.compaction().revision());
+    return Format("compact at {}", request.compaction().revision());
   }
   return FieldsText(request);
 }
@@ -103,7 +105,7 @@ std::string RequestText(const InternalRaftRequest& request) {
 // Empty unless a logged-in user made the request.
 std::string UserText(const etcdserverpb::RequestHeader& header) {
   if (header.username().empty() || header.without_login()) return "";
-  return ", by user " + QuotedShort(header.username());
+  return Format(", by user {}", QuotedShort(header.username()));
 }
 
 std::string ConfChangeText(const raft::ConfChange& change) {
@@ -151,10 +153,10 @@ std::string DescribeEntry(const raft::Entry& entry) {
     return RequestText(*request) + UserText(request->header());
   }
   if (const auto mark = node::DecodeMark(entry.data)) {
-    return "the empty entry of a leader, marked with lineage " +
-           HexId(mark->lineage.id) + " (" +
-           std::string(node::OriginName(mark->lineage.origin)) +
-           ") and epoch " + HexId(mark->nonce);
+    return Format(
+        "the empty entry of a leader, marked with lineage {} ({}) and epoch {}",
+        HexId(mark->lineage.id), node::OriginName(mark->lineage.origin),
+        HexId(mark->nonce));
   }
   return "the empty entry of a new leader";
 }

@@ -1,4 +1,5 @@
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "cmd/utl/readers/describe.h"
@@ -26,22 +27,21 @@ std::string DescribeKeyValue(std::string_view value) {
     for (; rows.Valid(); rows.Next(), ++count)
       bytes += rows.row().plain_bytes();
     if (rows.status().ok()) {
-      return std::to_string(count) + (count == 1 ? " KeyValue" : " KeyValues") +
-             " of " + std::to_string(bytes) + " bytes, compressed";
+      return Format("{}{} of {} bytes, compressed", count,
+                    count == 1 ? " KeyValue" : " KeyValues", bytes);
     }
   }
   const StatusOr<KeyValue> kv = engine::DecodeKeyValue(value);
   if (!kv.ok())
-    return "invalid KeyValue: " + Printable(value, kFieldBytesShown);
+    return Format("invalid KeyValue: {}", Printable(value, kFieldBytesShown));
   std::string text = QuotedField(kv->key);
-  if (kv->mod_revision == Revision()) return text + " deleted";
-  text += " = " + QuotedField(kv->value) + " (" +
-          std::to_string(kv->value.size()) + " bytes), create " +
-          std::to_string(kv->create_revision.value()) + ", mod " +
-          std::to_string(kv->mod_revision.value()) + ", version " +
-          std::to_string(kv->version);
+  if (kv->mod_revision == Revision()) return Format("{} deleted", text);
+  text += Format(" = {} ({} bytes), create {}, mod {}, version {}",
+                 QuotedField(kv->value), kv->value.size(), kv->create_revision,
+                 kv->mod_revision, kv->version);
   if (kv->lease != LeaseId()) {
-    text += ", lease " + HexId(static_cast<uint64_t>(kv->lease.value()));
+    text +=
+        Format(", lease {}", HexId(static_cast<uint64_t>(kv->lease.value())));
   }
   return text;
 }
@@ -52,14 +52,13 @@ std::string DescribeLease(std::string_view value) {
   wire::Field field;
   std::string text;
   while (reader.Next(&field)) {
-    if (field.number == 1) text += "lease " + HexId(field.varint);
-    if (field.number == 2)
-      text += ", TTL " + std::to_string(field.varint) + " s";
-    if (field.number == 3)
-      text += ", remaining " + std::to_string(field.varint) + " s";
+    if (field.number == 1) text += Format("lease {}", HexId(field.varint));
+    if (field.number == 2) text += Format(", TTL {} s", field.varint);
+    if (field.number == 3) text += Format(", remaining {} s", field.varint);
   }
-  return reader.ok() ? text
-                     : "invalid lease: " + Printable(value, kFieldBytesShown);
+  return reader.ok()
+             ? text
+             : Format("invalid lease: {}", Printable(value, kFieldBytesShown));
 }
 
 // authpb.User: 1 name, 2 the password's hash, which is not shown, 3 roles.
@@ -69,7 +68,8 @@ std::string DescribeUser(std::string_view value) {
   std::string text = "user";
   while (reader.Next(&field)) {
     if (field.number == 1) text += " " + QuotedField(field.bytes);
-    if (field.number == 3) text += ", role " + QuotedField(field.bytes);
+    if (field.number == 3)
+      text += Format(", role {}", QuotedField(field.bytes));
   }
   return reader.ok() ? text : "invalid user";
 }
@@ -87,7 +87,7 @@ std::string DescribeMetaValue(std::string_view key, std::string_view value) {
   bool tombstone = false;
   if (key.ends_with("CompactRev") &&
       engine::ParseRevisionKey(value, &id, &tombstone)) {
-    return "revision " + RevisionText(id, tombstone);
+    return Format("revision {}", RevisionText(id, tombstone));
   }
   return Printable(value, 4 * kFieldBytesShown);
 }
@@ -104,12 +104,10 @@ std::string DescribeTimesKey(std::string_view key) {
 std::string DescribeTimes(std::string_view key, std::string_view value) {
   const auto span = engine::TimeSpan::Decode(value);
   if (!key.starts_with('a') || !span.has_value()) {
-    return std::to_string(value.size()) + " bytes";
+    return Format("{} bytes", value.size());
   }
-  return "revisions " + std::to_string(span->first.value()) + " to " +
-         std::to_string(span->last.value()) + ", microseconds " +
-         std::to_string(span->lowest_time) + " to " +
-         std::to_string(span->highest_time);
+  return Format("revisions {} to {}, microseconds {} to {}", span->first,
+                span->last, span->lowest_time, span->highest_time);
 }
 
 }  // namespace
@@ -124,11 +122,11 @@ std::string DescribeKey(std::string_view bucket, std::string_view key) {
   bool tombstone = false;
   if (bucket == engine::TableName(engine::Table::kKey) &&
       engine::ParseRevisionKey(key, &id, &tombstone)) {
-    return "revision " + RevisionText(id, tombstone);
+    return Format("revision {}", RevisionText(id, tombstone));
   }
   if (bucket == engine::TableName(engine::Table::kLease) &&
       key.size() == sizeof(uint64_t)) {
-    return "lease " + HexId(LoadBig64(key.data()));
+    return Format("lease {}", HexId(LoadBig64(key.data())));
   }
   if (bucket == engine::TableName(engine::Table::kTimes)) {
     return DescribeTimesKey(key);

@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "engine/history/blocks.h"
 #include "engine/history/state/kept_state.h"
@@ -17,30 +18,31 @@ namespace {
 namespace keep = engine::keep;
 
 std::string KeptText(Revision revision) {
-  return "revision " + std::to_string(revision.value());
+  return Format("revision {}", revision);
 }
 
 std::string KeptText(const keep::Policy& policy) {
-  std::string text = "purges " + std::to_string(policy.purges);
+  std::string text = Format("purges {}", policy.purges);
   if (policy.holds())
-    text += "; all keys from " + KeptText(policy.held.revision);
+    text += Format("; all keys from {}", KeptText(policy.held.revision));
   for (const keep::Region& region : policy.regions) {
-    text +=
-        "; " + QuotedShort(region.rule.prefix) +
-        (region.removed ? " removed" : " for " + DurationText(region.rule.age));
-    if (region.owner != 0) text += ", from " + KeptText(region.floor.revision);
+    text += Format("; {}{}", QuotedShort(region.rule.prefix),
+                   region.removed
+                       ? " removed"
+                       : Format(" for {}", DurationText(region.rule.age)));
+    if (region.owner != 0)
+      text += Format(", from {}", KeptText(region.floor.revision));
   }
   return text;
 }
 
 std::string KeptText(const keep::Progress& progress) {
   const keep::Usage total = progress.Total();
-  return "saved up to " + KeptText(progress.saved) + ", versions " +
-         std::to_string(total.versions) + ", bytes " +
-         std::to_string(total.bytes) +
-         (progress.gap.revision > Revision()
-              ? ", gap up to " + KeptText(progress.gap.revision)
-              : "");
+  return Format("saved up to {}, versions {}, bytes {}{}",
+                KeptText(progress.saved), total.versions, total.bytes,
+                progress.gap.revision > Revision()
+                    ? Format(", gap up to {}", KeptText(progress.gap.revision))
+                    : "");
 }
 
 std::string KeptText(const keep::LayoutRow& row) {
@@ -48,40 +50,41 @@ std::string KeptText(const keep::LayoutRow& row) {
   for (const keep::Run& run : row.layout.runs)
     text += " " + std::to_string(run.bytes);
   for (const keep::Loss& loss : row.layout.losses) {
-    text += "; lost from " + QuotedShort(loss.keys.begin) + ", " +
-            KeptText(loss.from) + " to " + KeptText(loss.until.revision);
+    text += Format("; lost from {}, {} to {}", QuotedShort(loss.keys.begin),
+                   KeptText(loss.from), KeptText(loss.until.revision));
   }
   return text + (row.gap.revision > Revision()
-                     ? "; gap up to " + KeptText(row.gap.revision)
+                     ? Format("; gap up to {}", KeptText(row.gap.revision))
                      : "; a gap in the progress is only for Strata 1.2");
 }
 
 std::string KeptText(const keep::Sweep& sweep) {
-  return (sweep.kind == keep::Sweep::Kind::kPurge ? "purge from " : "from ") +
-         QuotedShort(sweep.keys.begin) + " up to " + KeptText(sweep.until);
+  return Format(
+      "{}{} up to {}",
+      sweep.kind == keep::Sweep::Kind::kPurge ? "purge from " : "from ",
+      QuotedShort(sweep.keys.begin), KeptText(sweep.until));
 }
 
 std::string KeptText(const keep::BlockRow& block) {
-  return std::to_string(block.count) + " from " + KeptText(block.oldest) +
-         " on, " + std::to_string(block.plain_bytes) + " bytes compressed to " +
-         std::to_string(block.frame.size());
+  return Format("{} from {} on, {} bytes compressed to {}", block.count,
+                KeptText(block.oldest), block.plain_bytes, block.frame.size());
 }
 
 std::string KeptText(const engine::TimeSpan& span) {
-  return KeptText(span.first) + " to " + KeptText(span.last) +
-         ", microseconds " + std::to_string(span.lowest_time) + " to " +
-         std::to_string(span.highest_time);
+  return Format("{} to {}, microseconds {} to {}", KeptText(span.first),
+                KeptText(span.last), span.lowest_time, span.highest_time);
 }
 
 std::string KeptText(const keep::Mark& mark) {
-  return QuotedShort(mark.key) + " is unknown before " +
-         KeptText(mark.floor.revision);
+  return Format("{} is unknown before {}", QuotedShort(mark.key),
+                KeptText(mark.floor.revision));
 }
 
 template <typename Row>
 std::string KeptRowText(std::string_view key, std::string_view value) {
   const StatusOr<Row> row = keep::DecodeRow<Row>(key, value);
-  return row.ok() ? KeptText(*row) : "invalid row: " + Printable(value);
+  return row.ok() ? KeptText(*row)
+                  : Format("invalid row: {}", Printable(value));
 }
 
 struct KeptRowKind {
@@ -184,8 +187,8 @@ std::string DescribeKeptKey(std::string_view key) {
   if (kind == nullptr) return QuotedShort(key);
   const std::string prefix = keep::RunPrefix(keep::RunOf(key));
   if (!key.starts_with(prefix)) return kind->name;
-  return std::string(kind->name) + " up to " +
-         QuotedShort(keep::HeadOfName(key.substr(prefix.size())));
+  return Format("{} up to {}", kind->name,
+                QuotedShort(keep::HeadOfName(key.substr(prefix.size()))));
 }
 
 std::string DescribeKeptValue(std::string_view key, std::string_view value) {

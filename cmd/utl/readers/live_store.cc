@@ -1,5 +1,6 @@
 #include "cmd/utl/readers/live_store.h"
 
+#include "base/format.h"
 #include "base/logger.h"
 #include "base/loop/lazy_loop.h"
 #include "engine/meta.h"
@@ -40,8 +41,9 @@ StatusOr<node::ReadOnlyOptions> LocateStore(const Context& context,
   }
   const Status readable = engine::btree::Inspection::Open(env, path).status();
   if (IsLockHeld(readable) || !target.wal_dir.empty()) {
-    return InvalidArgumentError("cannot find the log of " + path +
-                                "; specify its data directory with --data-dir");
+    return InvalidArgumentError(Format(
+        "cannot find the log of {}; specify its data directory with --data-dir",
+        path));
   }
   RETURN_IF_ERROR(readable);
   *context.err

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/format.h"
 #include "cmd/utl/readers/log_walk.h"
 #include "node/state/command.h"
 #include "wal/kinds.h"
@@ -86,8 +87,9 @@ StatusOr<WalSnapshot> OldestStart(const std::string& directory,
       return snapshot;
     }
   }
-  return DataLossError(JoinPath(directory, first.ToString()) +
-                       " offset 0: no record of a snapshot to start from");
+  return DataLossError(
+      Format("{} offset 0: no record of a snapshot to start from",
+             JoinPath(directory, first.ToString())));
 }
 
 // Reads the log as the open of a store, a group or a program does.
@@ -139,7 +141,8 @@ StatusOr<LogReport> CheckLog(const Context& context,
   // deferring its syncs, and a power loss may have taken any others.
   const auto unsynced = wal::ReadUnsyncedLog(context.env, directory, applied);
   if (unsynced.ok() && unsynced->has_value()) {
-    report.torn = report.faults.front().message() + "; it was never synced";
+    report.torn =
+        Format("{}; it was never synced", report.faults.front().message());
     report.faults.clear();
   }
   return report;

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "cmd/utl/common/progress.h"
 #include "wal/reader.h"
 
@@ -115,7 +116,7 @@ StatusOr<wal::LockedLog> LockToRead(const Context& context,
                    wal::LockLog(context.env, directory, OpenMode::kReadOnly));
   if (!log.files.names.empty()) return log;
   RETURN_IF_ERROR(log.files.CheckLastSegment());
-  return NotFoundError(directory + ": no log segment");
+  return NotFoundError(Format("{}: no log segment", directory));
 }
 
 Status WalkLog(const Context& context, const wal::LogFiles& files,
@@ -135,8 +136,8 @@ Status WalkLog(const Context& context, const wal::LogFiles& files,
     ASSIGN_OR_RETURN(const size_t done, walk.Walk(&progress));
     first += done;
     if (first == end && end < names.size() && missing.ok()) {
-      missing = DataLossError(files.PathOf(names[end]) +
-                              ": the preceding segment is missing");
+      missing = DataLossError(Format("{}: the preceding segment is missing",
+                                     files.PathOf(names[end])));
     }
   }
   return missing;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/mutex.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/backends/forwarding_backend.h"
@@ -74,7 +75,8 @@ StatusOr<std::unique_ptr<OfflineStore>> OfflineStore::Open(
   BtreeOptions btree;
   btree.read_only = use == Use::kRead;
   btree.initial_mmap_bytes = 0;
-  if (!context.env->Exists(path)) return NotFoundError(path + ": no such file");
+  if (!context.env->Exists(path))
+    return NotFoundError(Format("{}: no such file", path));
   ASSIGN_OR_RETURN(
       std::unique_ptr<engine::Backend> backend,
       engine::OpenBtreeBackend(context.env, path, btree, Logger::Null()));

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/cli/point_in_time.h"
+#include "base/format.h"
 #include "cmd/history/suggest.h"
 #include "cmd/utl/common/progress.h"
 #include "cmd/utl/keys/db_history.h"
@@ -53,7 +54,7 @@ Status PrintRecordLines(const Context& context, const Db& db,
     if (prefix.empty()) {
       progress.Add(1);
     } else {
-      progress.Say(std::to_string(counts->records) + " records");
+      progress.Say(Format("{} records", counts->records));
     }
   }
   if (!context.out->flush()) return UnavailableError("cannot write the output");

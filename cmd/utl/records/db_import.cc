@@ -14,6 +14,7 @@
 
 #include "base/cli/point_in_time.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/utl/common/output.h"
@@ -108,11 +109,10 @@ class RecordImport {
     }
     line_ = records.front().line;
     if (status.reason() != Reason::kRequestTooLarge) return status;
-    return InvalidArgumentError(
-        "the record " + QuotedShort(records.front().record.key) + " has " +
-        std::to_string(batch.bytes()) +
-        " bytes, which is too large for one write; raise --max-request-bytes, "
-        "or that option of a shared store's programs");
+    return InvalidArgumentError(Format(
+        "the record {} has {} bytes, which is too large for one write; raise "
+        "--max-request-bytes, or that option of a shared store's programs",
+        QuotedShort(records.front().record.key), batch.bytes()));
   } catch (const std::bad_alloc&) {
     line_ = records.empty() ? line_ : records.front().line;
     return RowTooLargeError();
@@ -141,16 +141,18 @@ Status RunRecordImport(const Context& context, const std::string& input,
   for (;;) {
     const uint64_t before = job->read_bytes();
     const StatusOr<bool> more = job->Step();
-    const std::string line = "line " + std::to_string(job->line());
-    if (!more.ok()) return more.status().WithContext(name + ": " + line);
+    const std::string line = Format("line {}", job->line());
+    if (!more.ok())
+      return more.status().WithContext(Format("{}: {}", name, line));
     if (!*more) return Status::Ok();
     if (interrupted) {
-      return Status(Code::kCanceled, name + ": interrupted after " + line);
+      return Status(Code::kCanceled,
+                    Format("{}: interrupted after {}", name, line));
     }
     if (is_file) {
       progress.Add(job->read_bytes() - before);
     } else {
-      progress.Say(std::to_string(job->written()) + " records");
+      progress.Say(Format("{} records", job->written()));
     }
   }
 }
@@ -168,9 +170,9 @@ Status ImportHistory(const Context& context, const DbImportArguments& arguments,
   HistoryImport job(&context, in, layout, arguments.changes);
   RETURN_IF_ERROR(job.Begin(file + data_dir));
   const Status read = RunRecordImport(context, arguments.input, &job);
-  return read.ok()
-             ? job.Finish()
-             : read.WithMessage(read.message() + ". No store was created");
+  return read.ok() ? job.Finish()
+                   : read.WithMessage(
+                         Format("{}. No store was created", read.message()));
 }
 
 void AddHistoryFlags(DbImportArguments* options, line::Flags* flags) {
@@ -204,7 +206,7 @@ Status ImportRecords(const Context& context,
     file.open(arguments.input, std::ios::binary);
     std::error_code ignored;
     if (!file || std::filesystem::is_directory(arguments.input, ignored)) {
-      return ErrnoError("cannot read " + arguments.input,
+      return ErrnoError(Format("cannot read {}", arguments.input),
                         file ? EISDIR : errno);
     }
     in = &file;
@@ -237,7 +239,8 @@ Status ImportRecords(const Context& context,
   message += job.written() == 0 ? ". Nothing was written"
                                 : ". The records up to there were written; the "
                                   "import can be repeated";
-  if (!synced.ok()) message += ". The sync failed too: " + synced.message();
+  if (!synced.ok())
+    message += Format(". The sync failed too: {}", synced.message());
   return imported.WithMessage(message).WithHint("");
 }
 
@@ -287,7 +290,7 @@ void AddDbImport(Command* db) {
   command->run = [options, command](const Context& context) -> Status {
     for (const line::Flag& flag : command->flags.all()) {
       if (flag.given && flag.group == kHistoryGroup && !options->history)
-        return InvalidArgumentError("--" + flag.name + " needs --history");
+        return InvalidArgumentError(Format("--{} needs --history", flag.name));
     }
     return ImportRecords(context, *options);
   };

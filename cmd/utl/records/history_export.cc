@@ -7,6 +7,7 @@
 
 #include "base/cli/point_in_time.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "cmd/utl/common/progress.h"
 #include "engine/stamp.h"
 #include "extras/imports/lease_deadlines.h"
@@ -153,7 +154,7 @@ Status ListLastGaps(const Db& db, const HistoryGap& outer,
   };
   const auto unknown = [&](const HistoryGap& gap) {
     if (gap.oldest_revision <= outer.oldest_revision)
-      return InternalError("a gap does not end: " + gap.ToString());
+      return InternalError(Format("a gap does not end: {}", gap.ToString()));
     return ListLastGaps(db, gap, gaps);
   };
   return api::ForEachPart(api::GapsAt(db, outer.oldest_revision, db.revision()),
@@ -226,9 +227,9 @@ class HistoryExport {
       return UnavailableError("cannot write the output");
     const std::string gaps = text::Counted(gaps_.size(), "gap");
     return text::Counted(changes_, "change") +
-           (rules.empty()
-                ? " and " + gaps
-                : ", " + gaps + " and " + text::Counted(rules.size(), "rule"));
+           (rules.empty() ? Format(" and {}", gaps)
+                          : Format(", {} and {}", gaps,
+                                   text::Counted(rules.size(), "rule")));
   }
 
  private:

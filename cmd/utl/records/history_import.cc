@@ -7,6 +7,7 @@
 
 #include "base/cli/point_in_time.h"
 #include "base/cli/strings.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "cmd/utl/common/output.h"
 #include "engine/stamp.h"
@@ -26,8 +27,8 @@ Status HistoryImport::Begin(const std::string& directory) {
   auto staging = node::BeginRestore(context_.env, member_);
   if (staging.status().reason() == Reason::kDirectoryNotEmpty)
     return staging.status().WithMessage(
-        directory +
-        " is not an empty directory; --history creates a new store");
+        Format("{} is not an empty directory; --history creates a new store",
+               directory));
   ASSIGN_OR_RETURN(staging_, std::move(staging));
   member_.snapshot = staging_->scratch().Path("db");
   builder_ = std::make_unique<HistoryBuilder>(context_.env, member_.snapshot);
@@ -51,8 +52,8 @@ StatusOr<bool> HistoryImport::Step() try {
     }
     const uint64_t bytes = line->record.key.size() + line->record.value.size();
     if (bytes > reader_.records().layout().max_record_bytes)
-      return InvalidArgumentError("the record has " + std::to_string(bytes) +
-                                  " bytes; raise --max-request-bytes");
+      return InvalidArgumentError(
+          Format("the record has {} bytes; raise --max-request-bytes", bytes));
     RETURN_IF_ERROR(joiner_.Add(*std::move(line)));
     RETURN_IF_ERROR(WriteRevisions(/*at_end=*/false));
   }

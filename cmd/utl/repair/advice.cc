@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "base/format.h"
 
 namespace strata::utl {
 namespace {
@@ -22,7 +23,8 @@ void AdviseStart(const Facts& facts, std::vector<Advice>* all) {
     files += (files.empty() ? "move away " : ", ") + file;
   }
   all->push_back(
-      {.action = (files.empty() ? "" : files + ", then ") + "start the member",
+      {.action = Format("{}start the member",
+                        files.empty() ? "" : Format("{}, then ", files)),
        .why = "a trial start succeeded without the damaged data",
        .loses = "nothing"});
 }
@@ -33,7 +35,8 @@ void AdviseOtherMembers(const Facts& facts, std::vector<Advice>* all) {
   for (const snapshot::MemberRecord& member : facts.others) {
     names += (names.empty() ? "" : ", ") +
              (member.name.empty() ? HexId(member.id.value()) : member.name);
-    if (!member.peer_urls.empty()) names += " (" + member.peer_urls[0] + ")";
+    if (!member.peer_urls.empty())
+      names += Format(" ({})", member.peer_urls[0]);
   }
   const bool known = facts.self != MemberId();
   const std::string add =
@@ -44,12 +47,13 @@ void AdviseOtherMembers(const Facts& facts, std::vector<Advice>* all) {
                          &snapshot::MemberRecord::is_learner) -
       (known ? 0 : 1);
   Advice advice{
-      .action =
-          "etcdctl member remove " +
-          (known ? HexId(facts.self.value()) : "ID (see etcdctl member list)") +
-          ", " + add,
-      .why = "the member then receives all data from the leader; the " +
-             std::string(known ? "others" : "members") + " are " + names,
+      .action = Format(
+          "etcdctl member remove {}, {}",
+          known ? HexId(facts.self.value()) : "ID (see etcdctl member list)",
+          add),
+      .why = Format(
+          "the member then receives all data from the leader; the {} are {}",
+          known ? "others" : "members", names),
       .loses =
           "nothing, provided that a majority of the other members is running"};
   if (other_voters < 1) return;  // learners cannot elect a leader
@@ -68,7 +72,7 @@ void AdviseConvert(const Facts& facts, std::vector<Advice>* all) {
   all->push_back(
       {.action = "copy the data directory, run stratautl db convert --to btree "
                  "on the copy, and run db advice on the result",
-       .why = facts.db.path + " has not been examined",
+       .why = Format("{} has not been examined", facts.db.path),
        .loses = "nothing yet"});
 }
 
@@ -82,12 +86,12 @@ void AdviseBackups(const Facts& facts, std::vector<Advice>* all) {
       good.begin(), good.end(),
       [](const auto& a, const auto& b) { return a.revision < b.revision; });
   all->push_back(
-      {.action =
-           "stratautl snapshot restore " + best.path +
-           " --data-dir NEW, with each member's --name and --initial flags",
-       .why = "it is the newest of " + std::to_string(good.size()) +
-              " intact snapshots, at revision " + std::to_string(best.revision),
-       .loses = "all changes after revision " + std::to_string(best.revision)});
+      {.action = Format("stratautl snapshot restore {} --data-dir NEW, with "
+                        "each member's --name and --initial flags",
+                        best.path),
+       .why = Format("it is the newest of {} intact snapshots, at revision {}",
+                     good.size(), best.revision),
+       .loses = Format("all changes after revision {}", best.revision)});
 }
 
 void AdviseRepair(const Facts& facts, std::vector<Advice>* all) {
@@ -99,13 +103,14 @@ void AdviseRepair(const Facts& facts, std::vector<Advice>* all) {
   if (!facts.has_data_dir && source.ends_with(kInDirectory))
     source.replace(source.size() - kInDirectory.size(), kInDirectory.size(),
                    ".");
-  std::string action = "stratautl db repair --data-dir " + source + " --to NEW";
-  if (!facts.wal_dir.empty()) action += " --wal-dir " + facts.wal_dir;
+  std::string action =
+      Format("stratautl db repair --data-dir {} --to NEW", source);
+  if (!facts.wal_dir.empty()) action += Format(" --wal-dir {}", facts.wal_dir);
   if (facts.has_data_dir && !facts.others.empty()) {
-    action =
+    action = Format(
         "only if the other members are lost too, because it creates a new "
-        "cluster: " +
-        action + " --quorum-lost";
+        "cluster: {} --quorum-lost",
+        action);
   }
   all->push_back(
       {.action = action,

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/wire.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/target.h"
@@ -162,10 +163,9 @@ StatusOr<LogReport> ReadLog(const Context& context, Facts* facts) {
   const int newest = facts->db.newest;
   if (newest >= 0 && facts->db.states[newest].applied > log.last_index &&
       log.faults.empty()) {
-    log.faults.push_back(
-        log.directory + " ends at entry " +
-        std::to_string(log.last_index.value()) + ", but the db file has " +
-        std::to_string(facts->db.states[newest].applied.value()));
+    log.faults.push_back(Format("{} ends at entry {}, but the db file has {}",
+                                log.directory, log.last_index,
+                                facts->db.states[newest].applied));
   }
   return report;
 }
@@ -325,17 +325,19 @@ Status FirstFault(const Facts& facts) {
   for (const auto* faults : {&db.file_faults, &facts.log.faults}) {
     if (!faults->empty()) return DataLossError(faults->front());
   }
-  if (!db.exists) return NotFoundError(db.path + ": no such file");
+  if (!db.exists) return NotFoundError(Format("{}: no such file", db.path));
   if (db.newest >= 0 && !db.whole()) {
     return DataLossError(db.states[db.newest].first_fault);
   }
   if (!facts.log.exists) {
-    return NotFoundError("there is no log in " + facts.log.directory +
-                         "; if it is elsewhere, name it with --wal-dir");
+    return NotFoundError(Format(
+        "there is no log in {}; if it is elsewhere, name it with --wal-dir",
+        facts.log.directory));
   }
   if (!facts.start_fault.empty()) return DataLossError(facts.start_fault);
-  if (facts.bad_snap_files.empty()) return DataLossError(db.path + ": damaged");
-  return DataLossError(facts.bad_snap_files.front() + ": damaged");
+  if (facts.bad_snap_files.empty())
+    return DataLossError(Format("{}: damaged", db.path));
+  return DataLossError(Format("{}: damaged", facts.bad_snap_files.front()));
 }
 
 Status GiveAdvice(const Context& context, const AdviceArguments& options) {

@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/env.h"
+#include "base/format.h"
 #include "base/posix/owner.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/progress.h"
@@ -24,14 +25,11 @@ struct RepairArguments {
 };
 
 std::string ReportLine(const RepairReport::Key& key) {
-  return Printable(key.key) + " (revision " +
-         std::to_string(key.revision.value()) + ")";
+  return Format("{} (revision {})", Printable(key.key), key.revision);
 }
 std::string ReportLine(const RepairReport::Revisions& range) {
   return std::to_string(range.first.value()) +
-         (range.first == range.last
-              ? ""
-              : " to " + std::to_string(range.last.value()));
+         (range.first == range.last ? "" : Format(" to {}", range.last));
 }
 std::string ReportLine(const std::string& text) { return text; }
 
@@ -80,9 +78,7 @@ StatusOr<RepairReport> RepairWithProgress(const Context& context,
   options.progress = [&progress](const RepairProgress& now) {
     progress.Say(
         now.step +
-        (now.total == 0
-             ? ""
-             : ", " + std::to_string(now.done * 100 / now.total) + "%"));
+        (now.total == 0 ? "" : Format(", {}%", now.done * 100 / now.total)));
     return true;
   };
   return node::repair::RepairDirectory(arguments.data_dir, arguments.to,

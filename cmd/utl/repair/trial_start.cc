@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "node/directory/data_dir.h"
 #include "wal/log_files.h"
 #include "wal/synced_file.h"
@@ -50,9 +51,11 @@ class UnchangedEnv : public Env {
       // The log opens without its auxiliary files, as it does on a full disk.
       if (path.ends_with(wal::kSyncedFile) ||
           path.ends_with(wal::kTornExtension)) {
-        return ResourceExhaustedError(path + ": not created in a trial start");
+        return ResourceExhaustedError(
+            Format("{}: not created in a trial start", path));
       }
-      return UnimplementedError(path + ": a trial start creates no file");
+      return UnimplementedError(
+          Format("{}: a trial start creates no file", path));
     }
     ASSIGN_OR_RETURN(auto file, env_->Open(OnDisk(path), OpenMode::kReadOnly));
     return std::make_unique<UnchangedFile>(std::move(file));

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "cmd/utl/common/target.h"
 #include "cmd/utl/readers/live_store.h"
 #include "cmd/utl/replication/commands.h"
@@ -31,9 +32,9 @@ Status CheckNotInUse(Env* env, const std::string& data_dir) {
   ASSIGN_OR_RETURN(const bool in_use, (*file)->HasWriter());
   if (!in_use) return Status::Ok();
   return FailedPreconditionError(
-      data_dir +
-      " is in use, so its later writes would be lost; stop the server, or "
-      "import a snapshot of it");
+      Format("{} is in use, so its later writes would be lost; stop the "
+             "server, or import a snapshot of it",
+             data_dir));
 }
 
 // Writes the directory's state, with what only its log has, to the file `to`.
@@ -78,8 +79,8 @@ Status ImportStore(const Context& context, const ImportOptions& options,
       if (live->PinsNewestState())
         return CheckNotInUse(context.env, options.source);
       return FailedPreconditionError(
-          options.source +
-          " has changed during the import; keep its server stopped");
+          Format("{} has changed during the import; keep its server stopped",
+                 options.source));
     };
     // A sole member has every write. One of several may lack the last ones.
     ASSIGN_OR_RETURN(const auto members,

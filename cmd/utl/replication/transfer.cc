@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/format.h"
 #include "base/logger.h"
 #include "base/random.h"
 #include "cmd/common/postgres_log.h"
@@ -83,7 +84,7 @@ Status Transfer::Report(std::string_view phase, uint64_t done, uint64_t total) {
   if (!progress_) progress_.emplace(context_, "replication", "", 0);
   std::string text(phase);
   if (done > 0) text += ", " + HumanBytes(done);
-  if (total > 0) text += " of " + HumanBytes(std::max(done, total));
+  if (total > 0) text += Format(" of {}", HumanBytes(std::max(done, total)));
   progress_->Say(text);
   return Status::Ok();
 }

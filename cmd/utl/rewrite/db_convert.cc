@@ -1,3 +1,4 @@
+#include "base/format.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/progress.h"
 #include "cmd/utl/common/target.h"
@@ -22,7 +23,7 @@ Status Convert(const Context& context, const ConvertArguments& options) {
   convert.keep_old = options.keep_old;
   Progress shown(context, "converting", "rows", 0);
   convert.progress = [&](std::string_view phase, uint64_t rows) {
-    shown.Say(std::string(phase) + ": " + std::to_string(rows) + " rows");
+    shown.Say(Format("{}: {} rows", phase, rows));
   };
   ASSIGN_OR_RETURN(const engine::ConvertResult result,
                    engine::ConvertBackend(context.env, SnapIn(options.data_dir),

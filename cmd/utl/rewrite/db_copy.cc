@@ -5,6 +5,7 @@
 #include <cerrno>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/common/target.h"
 #include "cmd/utl/readers/db_reader.h"
@@ -62,9 +63,9 @@ Status CheckCopyable(const engine::btree::Inspection& file) {
   for (const std::string& bucket : map.buckets) {
     if (bucket.empty() || IsTable(bucket)) continue;
     if (engine::btree::IsCatalogBucket(bucket)) continue;
-    return FailedPreconditionError(file.path() + ": bucket '" +
-                                   Printable(bucket) +
-                                   "' is not an etcd bucket and would be lost");
+    return FailedPreconditionError(
+        Format("{}: bucket '{}' is not an etcd bucket and would be lost",
+               file.path(), Printable(bucket)));
   }
   return Status::Ok();
 }
@@ -92,7 +93,7 @@ Status WriteRowsTo(std::unique_ptr<File>* file, engine::Backend* from,
   const std::string path = (*file)->path() + ".rewriting";
   Progress shown(context, "rewriting", "rows", 0);
   const auto progress = [&](std::string_view phase, uint64_t rows) {
-    shown.Say(std::string(phase) + ": " + std::to_string(rows) + " rows");
+    shown.Say(Format("{}: {} rows", phase, rows));
   };
   ASSIGN_OR_RETURN(const auto view, from->NewView());
   const auto copied = engine::CopyToBackend(
@@ -161,15 +162,16 @@ StatusOr<Sizes> Copy(const Context& context, CopyPlan plan,
 // owner, `to` stays as it is.
 Status KeepOwnerAndMode(const std::string& from, const std::string& to) {
   struct stat old = {};
-  if (stat(from.c_str(), &old) != 0) return ErrnoError("stat " + from, errno);
+  if (stat(from.c_str(), &old) != 0)
+    return ErrnoError(Format("stat {}", from), errno);
   const int fd = open(to.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-  if (fd < 0) return ErrnoError("open " + to, errno);
+  if (fd < 0) return ErrnoError(Format("open {}", to), errno);
   const bool kept = fchown(fd, old.st_uid, old.st_gid) == 0 &&
                     fchmod(fd, old.st_mode & 0777) == 0 && fsync(fd) == 0;
   const int error = errno;
   close(fd);
   if (kept || error == EPERM || error == ENOTSUP) return Status::Ok();
-  return ErrnoError("keep the owner and mode of " + from, error);
+  return ErrnoError(Format("keep the owner and mode of {}", from), error);
 }
 
 // Replaces the file at `path` with its copy. Removes the directory

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/cli/numbers.h"
+#include "base/format.h"
 #include "cmd/utl/common/target.h"
 #include "cmd/utl/readers/log_check.h"
 #include "cmd/utl/rewrite/commands.h"
@@ -44,7 +45,7 @@ struct SchemaVersion {
   }
   // As a field of etcdutl's log.
   std::string Field() const {
-    return "\t{\"storage-version\": \"" + Short() + "\"}";
+    return Format("\t{{\"storage-version\": \"{}\"}}", Short());
   }
   std::string Full() const { return Short() + ".0"; }
 
@@ -58,8 +59,8 @@ constexpr SchemaVersion kNewestVersion = {3, 7};
 StatusOr<SchemaVersion> ParseTarget(const std::string& text) {
   if (std::ranges::count(text, '.') != 1) {
     return InvalidArgumentError(
-        "wrong target version format, expected \"X.Y\", got \"" +
-        Printable(text) + "\"");
+        Format("wrong target version format, expected \"X.Y\", got \"{}\"",
+               Printable(text)));
   }
   const size_t dot = text.find('.');
   for (const std::string& part : {text.substr(0, dot), text.substr(dot + 1)}) {
@@ -69,8 +70,9 @@ StatusOr<SchemaVersion> ParseTarget(const std::string& text) {
   const auto target =
       SchemaVersion::Parse(text + ".0").value_or(SchemaVersion());
   if (target < kOldestVersion) {
-    return InvalidArgumentError("target version \"" + target.Short() +
-                                "\" not supported. Minimal \"3.5\"");
+    return InvalidArgumentError(
+        Format("target version \"{}\" not supported. Minimal \"3.5\"",
+               target.Short()));
   }
   return target;
 }
@@ -126,17 +128,16 @@ Status CheckMigration(SchemaVersion current, SchemaVersion target,
   }
   for (const SchemaVersion version : {current, target}) {
     if (kNewestVersion < version || version < kOldestVersion) {
-      return FailedPreconditionError(
-          "cannot create migration plan: version \"" + version.Full() +
-          "\" is not supported");
+      return FailedPreconditionError(Format(
+          "cannot create migration plan: version \"{}\" is not supported",
+          version.Full()));
     }
   }
   if (target < current && target < log) {
-    return FailedPreconditionError(
+    return FailedPreconditionError(Format(
         "cannot downgrade storage, WAL contains newer entries, as the target "
-        "version (" +
-        target.Full() + ") is lower than the version (" + log.Full() +
-        ") detected from WAL logs");
+        "version ({}) is lower than the version ({}) detected from WAL logs",
+        target.Full(), log.Full()));
   }
   return Status::Ok();
 }
@@ -144,7 +145,8 @@ Status CheckMigration(SchemaVersion current, SchemaVersion target,
 StatusOr<std::unique_ptr<engine::Backend>> OpenExisting(
     Env* env, const std::string& data_dir) {
   ASSIGN_OR_RETURN(const auto kind, engine::FindBackend(env, SnapIn(data_dir)));
-  if (!kind) return NotFoundError(DatabaseIn(data_dir) + ": no such file");
+  if (!kind)
+    return NotFoundError(Format("{}: no such file", DatabaseIn(data_dir)));
   engine::BackendOptions options = {.kind = *kind};
   options.btree.initial_mmap_bytes = 0;
   return engine::OpenBackend(env, SnapIn(data_dir), options, Logger::Null());
@@ -179,7 +181,7 @@ line::Outcome Migrate(const Context& context, const MigrateArguments& options) {
     *context.err << "updated storage version" << target->Field() << "\n";
   } else {
     *context.err << allowed.message() << "\nforcefully "
-                 << (stored ? "set storage version" + target->Field()
+                 << (stored ? Format("set storage version{}", target->Field())
                             : "cleared storage version")
                  << "\n";
   }

@@ -3,6 +3,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "cmd/utl/common/output.h"
 #include "cmd/utl/readers/db_reader.h"
 #include "cmd/utl/readers/live_store.h"
@@ -75,8 +76,8 @@ class Summer {
     const StatusOr<KeyValue> kv = engine::DecodeKeyValue(item.value);
     if (!engine::ParseRevisionKey(item.key, &id, &tombstone) || !kv.ok()) {
       if (!fault_.ok()) return;
-      fault_ = DataLossError("cannot decode the key table's record " +
-                             Printable(item.key));
+      fault_ = DataLossError(Format("cannot decode the key table's record {}",
+                                    Printable(item.key)));
       return;
     }
     status_.revision = static_cast<uint64_t>(id.main.value());
@@ -184,8 +185,8 @@ StatusOr<SnapshotStatus> ReadSnapshotStatus(const Context& context,
       return status;
     }
   }
-  std::string text = "snapshot file integrity check failed. " +
-                     std::to_string(faults.size()) + " errors found.";
+  std::string text = Format(
+      "snapshot file integrity check failed. {} errors found.", faults.size());
   for (const Status& fault : faults) text += "\n" + fault.message();
   return DataLossError(text);
 }

@@ -3,6 +3,7 @@
 #include <bit>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "engine/btree/page/checksum.h"
 
 namespace strata::engine::btree {
@@ -13,21 +14,19 @@ constexpr size_t kMetaBytes = kHeaderBytes + sizeof(Meta);
 static_assert(kMetaBytes + kChecksumBytes + sizeof(Mark) <= 512);
 
 Status Bad(const File& file, uint64_t offset, const std::string& what) {
-  return DataLossError(file.path() + " offset " + std::to_string(offset) +
-                       ": " + what);
+  return DataLossError(Format("{} offset {}: {}", file.path(), offset, what));
 }
 
 std::string FieldFault(const Meta& meta) {
   if (meta.flags != 0)
-    return "meta page has invalid flags " + std::to_string(meta.flags);
+    return Format("meta page has invalid flags {}", meta.flags);
   if (meta.high_water < 3) return "meta page has an invalid page count";
   if (meta.root.root < 2 || meta.root.root >= meta.high_water) {
-    return "meta page has invalid root page " + std::to_string(meta.root.root);
+    return Format("meta page has invalid root page {}", meta.root.root);
   }
   if (meta.freelist != kNoFreelist &&
       (meta.freelist < 2 || meta.freelist >= meta.high_water)) {
-    return "meta page has invalid freelist page " +
-           std::to_string(meta.freelist);
+    return Format("meta page has invalid freelist page {}", meta.freelist);
   }
   return "";
 }
@@ -65,11 +64,10 @@ std::string DecodeMeta(const char* bytes, int slot, Meta* meta) {
   auto header = Load<PageHeader>(bytes);
   *meta = Load<Meta>(bytes + kHeaderBytes);
   if (meta->magic != kMagic) {
-    return "not a bbolt file: magic " + HexId(meta->magic);
+    return Format("not a bbolt file: magic {}", HexId(meta->magic));
   }
   if (meta->version != kVersion && !meta->compressed()) {
-    return "unsupported version " + std::to_string(meta->version) +
-           " of the file format";
+    return Format("unsupported version {} of the file format", meta->version);
   }
   if (meta->checksum != MetaChecksum(*meta)) return "meta checksum mismatch";
   if (header.id != static_cast<uint64_t>(slot) || header.flags != kMetaPage ||
@@ -78,7 +76,7 @@ std::string DecodeMeta(const char* bytes, int slot, Meta* meta) {
   }
   if (!std::has_single_bit(meta->page_size) || meta->page_size < kMinPageSize ||
       meta->page_size > kMaxPageSize) {
-    return "invalid page size " + std::to_string(meta->page_size);
+    return Format("invalid page size {}", meta->page_size);
   }
   return FieldFault(*meta);
 }

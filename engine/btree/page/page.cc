@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "engine/btree/page/checksum.h"
 
 namespace strata::engine::btree {
@@ -45,9 +46,8 @@ Status PageSource::VerifyChecksum(PageId id) const {
 }
 
 Status PageSource::Damaged(PageId id, std::string_view what) const {
-  return DataLossError(*path_ + " offset " +
-                       std::to_string(id.value() * page_size_) + ": page " +
-                       std::to_string(id.value()) + ": " + std::string(what));
+  return DataLossError(Format("{} offset {}: page {}: {}", *path_,
+                              id.value() * page_size_, id, what));
 }
 
 }  // namespace strata::engine::btree

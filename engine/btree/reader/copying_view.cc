@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "base/status.h"
 
@@ -18,8 +19,8 @@ namespace {
 constexpr size_t kChunkBytes = 32 << 10;
 
 Status ChangedError(const std::string& path) {
-  return DataLossError(path +
-                       ": another program changed the file during a read");
+  return DataLossError(
+      Format("{}: another program changed the file during a read", path));
 }
 
 // Reads each chunk of rows twice. The second walk verifies the pages after the
@@ -74,7 +75,8 @@ class CopyingIterator final : public View::Iterator {
     chunk->status = rows_->status();
     // Keys that are out of order must not cause an endless walk.
     if (chunk->next && *chunk->next <= from) {
-      *chunk = {.status = DataLossError(*path_ + ": keys are out of order")};
+      *chunk = {.status =
+                    DataLossError(Format("{}: keys are out of order", *path_))};
     }
   }
 

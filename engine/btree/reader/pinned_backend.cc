@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/format.h"
 #include "base/posix/mapping_faults.h"
 #include "engine/btree/checker.h"
 #include "engine/btree/page/checksum.h"
@@ -48,9 +49,9 @@ StatusOr<FoundMeta> PinNewestState(File* file) {
   const Status marked = file->AddReadMark(found.meta.tx);
   if (marked.code() == Code::kUnavailable) {
     return FailedPreconditionError(
-        marked.message() +
-        ", which does not allow readers: it is an older Strata, or its Env has "
-        "no read marks; upgrade or stop it");
+        Format("{}, which does not allow readers: it is an older Strata, or "
+               "its Env has no read marks; upgrade or stop it",
+               marked.message()));
   }
   RETURN_IF_ERROR(marked);
   // The writer looks for marks before each commit, and a commit never touches
@@ -58,13 +59,14 @@ StatusOr<FoundMeta> PinNewestState(File* file) {
   ASSIGN_OR_RETURN(const uint64_t bytes, file->Size());
   ASSIGN_OR_RETURN(const FoundMeta now, NewestMeta(*file));
   if (now.meta.tx != found.meta.tx) {
-    return Status(Code::kAborted,
-                  file->path() + ": the writer committed meanwhile; try again");
+    return Status(
+        Code::kAborted,
+        Format("{}: the writer committed meanwhile; try again", file->path()));
   }
   if (bytes / found.meta.page_size < found.meta.high_water) {
-    return DataLossError(file->path() + " offset " + std::to_string(bytes) +
-                         ": the file is truncated; expected " +
-                         std::to_string(found.meta.high_water) + " pages");
+    return DataLossError(
+        Format("{} offset {}: the file is truncated; expected {} pages",
+               file->path(), bytes, found.meta.high_water));
   }
   return found;
 }
@@ -125,10 +127,10 @@ StatusOr<bool> PinnedBackend::IsNewestStateOf(const File& file) const {
 Status PinnedBackend::CheckNoForeignCommit() const {
   for (const char* const page : marked_metas_) {
     if (HasMarkMagic(page)) continue;
-    return FailedPreconditionError(
-        file_->path() +
-        ": etcd or another program that does not know of readers has changed "
-        "the file; stop it, then call Refresh or open the store again");
+    return FailedPreconditionError(Format(
+        "{}: etcd or another program that does not know of readers has changed "
+        "the file; stop it, then call Refresh or open the store again",
+        file_->path()));
   }
   return Status::Ok();
 }
@@ -156,7 +158,7 @@ BackendSizes PinnedBackend::Sizes() const {
 }
 
 Status PinnedBackend::ReadOnly() const {
-  return FailedPreconditionError(file_->path() + ": opened read-only");
+  return FailedPreconditionError(Format("{}: opened read-only", file_->path()));
 }
 
 }  // namespace strata::engine::btree

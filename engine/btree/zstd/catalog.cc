@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "engine/btree/cursor.h"
 
 namespace strata::engine::btree {
@@ -171,8 +172,8 @@ StatusOr<CompressionCatalog> CompressionCatalog::Read(const PageSource& source,
 
 Status ErrorAt(const PageSource& source, std::string_view bytes,
                const Status& error) {
-  return error.WithContext(source.path() + " offset " +
-                           std::to_string(bytes.data() - source.at(PageId(0))));
+  return error.WithContext(Format("{} offset {}", source.path(),
+                                  bytes.data() - source.at(PageId(0))));
 }
 
 RowDecoder::RowDecoder(const PageSource& source, const Meta& meta)

@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/posix/mapping_faults.h"
 
 namespace strata::engine::btree {
@@ -276,8 +277,8 @@ Status RowDecompressor::DecompressTo(const StoredRow& row, char* plain) const {
   if (bytes == row.size && PasteRevisions(row.revisions, {plain, size})) {
     return Status::Ok();
   }
-  return DataLossError("a row does not decompress to its recorded size of " +
-                       std::to_string(size) + " bytes");
+  return DataLossError(Format(
+      "a row does not decompress to its recorded size of {} bytes", size));
 }
 
 size_t Samples::Stride(size_t rows, uint64_t bytes) {

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "engine/btree/database.h"
 #include "engine/btree/zstd/catalog.h"
@@ -539,7 +540,8 @@ Status CompressedBackend::Check(const Report& report) {
                               .plain_from = usage_.plain_from};
   std::string last;
   const auto check_order = [&](std::string_view key, std::string_view) {
-    if (key <= last) fault(state.source().path() + ": groups of rows overlap");
+    if (key <= last)
+      fault(Format("{}: groups of rows overlap", state.source().path()));
     last = key;
     return true;
   };
@@ -552,8 +554,8 @@ Status CompressedBackend::Check(const Report& report) {
   }
   RETURN_IF_ERROR(row->status());
   if (intact && counted != usage_) {
-    report(state.source().path() +
-           ": the compression totals do not match the rows");
+    report(Format("{}: the compression totals do not match the rows",
+                  state.source().path()));
   }
   return Status::Ok();
 }

@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/loop/reclaimer.h"
 
 namespace strata::engine::btree {
@@ -104,8 +105,9 @@ Status PageSpool::Load(const Chunk& chunk) {
   Status status = segments_[chunk.segment].file->ReadAt(
       chunk.offset, buffer_.size(), buffer_.data());
   if (status.ok() && crc32c::Value(buffer_) != chunk.crc) {
-    status = DataLossError(path_ + " offset " + std::to_string(chunk.offset) +
-                           ": checksum mismatch in a temporary file");
+    status = DataLossError(
+        Format("{} offset {}: checksum mismatch in a temporary file", path_,
+               chunk.offset));
   }
   if (!status.ok()) buffer_.clear();
   return status;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "engine/errors.h"
 #include "engine/history/state/kept_state.h"
 
@@ -45,9 +46,9 @@ Status CheckOutsideSkips(const auto& tables, Revision revision,
   ASSIGN_OR_RETURN(const std::vector<Skip> skips, ReadSkips(tables));
   for (const Skip& skip : skips) {
     if (skip.from < revision && revision + 1 < skip.to) {
-      return errors::Compacted().WithHint(
-          "a restore or a recovery has lost the writes after revision " +
-          std::to_string(skip.from.value()) + "; " + remedy);
+      return errors::Compacted().WithHint(Format(
+          "a restore or a recovery has lost the writes after revision {}; {}",
+          skip.from, remedy));
     }
   }
   return Status::Ok();

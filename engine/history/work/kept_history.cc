@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "base/shortage.h"
 #include "engine/background/compactor.h"
 #include "engine/history/state/kept_state.h"
@@ -474,8 +475,8 @@ Status KeptHistory::Commit(Batch batch, keep::Progress progress,
   // This error must stop the work. With the old view, the next step would
   // replace blocks that no longer exist.
   if (const Status shown = state_->flusher()->ShowBackend(); !shown.ok()) {
-    return InternalError("cannot read kept history after a commit: " +
-                         shown.message());
+    return InternalError(
+        Format("cannot read kept history after a commit: {}", shown.message()));
   }
   grow(static_cast<int64_t>(RowBytes(backend_->Sizes()) - size));
   Publish(std::move(progress));

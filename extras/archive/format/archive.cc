@@ -6,6 +6,7 @@
 #include <deque>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "extras/archive/format/envelope.h"
 
 namespace strata::archive {
@@ -28,7 +29,7 @@ bool MayBeWriteOnce(const Status& status) {
 
 // `status` comes from a decoder.
 Status About(const std::string& url, const Status& status) {
-  return status.WithMessage(url + " " + status.message());
+  return status.WithMessage(Format("{} {}", url, status.message()));
 }
 
 template <typename Name>
@@ -41,8 +42,8 @@ StatusOr<std::vector<Name>> ListNames(const Archive& archive,
         return names.size() <= kMaxListed;
       }));
   if (names.size() <= kMaxListed) return names;
-  return ResourceExhaustedError(archive.UrlOf(folder) +
-                                " has more than a million objects");
+  return ResourceExhaustedError(
+      Format("{} has more than a million objects", archive.UrlOf(folder)));
 }
 
 // Finds an index with about a page of segments after it, by doubling a step
@@ -121,7 +122,7 @@ Status Archive::PutVersion(const std::string& name,
 StatusOr<uint64_t> Archive::Replace(const std::string& name,
                                     std::string_view content) const {
   if (content.size() > kMaxContentBytes) {
-    return InvalidArgumentError(UrlOf(name) + " would exceed 512 MiB");
+    return InvalidArgumentError(Format("{} would exceed 512 MiB", UrlOf(name)));
   }
   Nonce nonce = {};
   if (keys_.writing() != nullptr) random_(nonce);
@@ -133,7 +134,7 @@ StatusOr<uint64_t> Archive::Replace(const std::string& name,
 StatusOr<std::string> Archive::Get(const std::string& name) const {
   StatusOr<std::string> stored = store_->Get(name);
   if (stored.status().code() == Code::kNotFound) {
-    return NotFoundError(UrlOf(name) + " is missing");
+    return NotFoundError(Format("{} is missing", UrlOf(name)));
   }
   RETURN_IF_ERROR(stored.status());
   return Unpack(name, *std::move(stored));

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/format.h"
 #include "engine/btree/zstd/image_writer.h"
 
 namespace strata::archive {
@@ -113,19 +114,20 @@ Status CheckBaseComplete(const Archive& archive, const BaseName& base) {
         return parts < manifest.parts;
       }));
   if (parts < manifest.parts) {
-    return NotFoundError(archive.UrlOf(base.PartName(parts)) + " is missing");
+    return NotFoundError(
+        Format("{} is missing", archive.UrlOf(base.PartName(parts))));
   }
   if (bytes == manifest.stored_bytes) return Status::Ok();
   return DataLossError(
-      archive.UrlOf(base.ToString()) +
-      " is damaged: its parts do not have the size that it names");
+      Format("{} is damaged: its parts do not have the size that it names",
+             archive.UrlOf(base.ToString())));
 }
 
 Status ReadBase(const Archive& archive, const Manifest& manifest,
                 const snapshot::ByteSink& sink) {
-  Status mismatch = DataLossError(
-      archive.UrlOf(manifest.name.ToString()) +
-      " is damaged: its parts do not have the size and SHA-256 that it names");
+  Status mismatch = DataLossError(Format(
+      "{} is damaged: its parts do not have the size and SHA-256 that it names",
+      archive.UrlOf(manifest.name.ToString())));
   if (manifest.bytes < snapshot::kSha256Bytes) return mismatch;
   uint64_t left = manifest.bytes - snapshot::kSha256Bytes;
   snapshot::Sha256 checksum;

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/format.h"
 #include "extras/archive/format/holes.h"
 
 namespace strata::archive {
@@ -86,11 +87,12 @@ Status TimelineInfo::CheckEnd(const Archive& archive) const {
   const LogIndex end = End().index;
   if (!head.ok()) return CheckNoGapAfter(archive, end);
   if (head->segment && head->segment->last.index > end) {
-    return DataLossError(archive.UrlOf(head->segment->ToString()) +
-                         " is missing");
+    return DataLossError(
+        Format("{} is missing", archive.UrlOf(head->segment->ToString())));
   }
   if (head->base && (bases.empty() || head->base->position.index > end)) {
-    return DataLossError(archive.UrlOf(head->base->ToString()) + " is missing");
+    return DataLossError(
+        Format("{} is missing", archive.UrlOf(head->base->ToString())));
   }
   return CheckNoGapAfter(archive, end);
 }
@@ -166,8 +168,8 @@ Status NoArchiveError(const Archive& archive) {
   constexpr size_t kPage = 100;
   const std::string url = archive.UrlOf("");
   if (const auto root = ArchiveRootOf(url)) {
-    return InvalidArgumentError(url + " is a folder inside an archive; try " +
-                                *root);
+    return InvalidArgumentError(
+        Format("{} is a folder inside an archive; try {}", url, *root));
   }
   std::string after;
   for (int i = 0; i < kMaxFolders; ++i) {
@@ -176,8 +178,8 @@ Status NoArchiveError(const Archive& archive) {
     for (const ObjectInfo& object : *page) {
       if (const auto root = ArchiveRootOf(object.name)) {
         return InvalidArgumentError(
-            url + " has no timeline, but a folder below it has; try " +
-            archive.UrlOf(*root));
+            Format("{} has no timeline, but a folder below it has; try {}", url,
+                   archive.UrlOf(*root)));
       }
     }
     if (page->size() < kPage) break;
@@ -189,9 +191,9 @@ Status NoArchiveError(const Archive& archive) {
     }
   }
   return NotFoundError(
-      url +
-      " has no timeline: nothing was archived there; check the spelling of the "
-      "URL against the server's --archive-url");
+      Format("{} has no timeline: nothing was archived there; check the "
+             "spelling of the URL against the server's --archive-url",
+             url));
 }
 
 }  // namespace strata::archive

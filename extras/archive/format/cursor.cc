@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "extras/archive/format/catalog.h"
 #include "extras/archive/format/holes.h"
 #include "extras/archive/format/passwords.h"
@@ -158,11 +159,10 @@ Status Cursor::Disagree(const SegmentName& name, LogIndex index) {
   } else {
     position_ = options_.after;
   }
-  disagreement_ = DataLossError(
-      archive_->UrlOf(name.ToString()) + " is foreign: at entry " +
-      std::to_string(index.value()) + " it disagrees with the segments up to " +
-      archive_->UrlOf(source_) +
-      "; two copies of one data directory may have archived concurrently");
+  disagreement_ = DataLossError(Format(
+      "{} is foreign: at entry {} it disagrees with the segments up to {}; two "
+      "copies of one data directory may have archived concurrently",
+      archive_->UrlOf(name.ToString()), index, archive_->UrlOf(source_)));
   return disagreement_;
 }
 
@@ -200,9 +200,8 @@ Status Cursor::ExplainMissing(LogIndex last) const {
   const LogIndex next = position_.index + 1;
   ASSIGN_OR_RETURN(const LogIndex expired, archive_->ExpiredBefore(id));
   if (next < expired) {
-    return OutOfRangeError("entry " + std::to_string(next.value()) + " of " +
-                           archive_->UrlOf(TimelineFolder(id)) +
-                           " has expired");
+    return OutOfRangeError(Format("entry {} of {} has expired", next,
+                                  archive_->UrlOf(TimelineFolder(id))));
   }
   ASSIGN_OR_RETURN(const std::vector<GapName> gaps, archive_->ListGaps(id));
   return ExplainHole(*archive_, id, gaps, next, last);
@@ -222,8 +221,9 @@ Status Cursor::CheckEnd() {
                    : timeline.CheckEnd(*archive_);
   }
   // The segments up to that base may still be in flight, or never come.
-  return OutOfRangeError(archive_->UrlOf(timeline.bases.back().ToString()) +
-                         " is ahead of the last segment");
+  return OutOfRangeError(
+      Format("{} is ahead of the last segment",
+             archive_->UrlOf(timeline.bases.back().ToString())));
 }
 
 Status Cursor::CheckOverlaps(LogIndex index) {

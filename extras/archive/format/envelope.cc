@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/host/allocation.h"
 #include "extras/archive/store/object_store.h"
 
@@ -69,17 +70,18 @@ bool RunGcm(bool encrypt, const Key& key, size_t header_bytes,
 }
 
 Status MissingKey(uint64_t id, const Keys& keys) {
-  const std::string what = "is encrypted with the key of id " + HexId(id);
+  const std::string what =
+      Format("is encrypted with the key of id {}", HexId(id));
   if (keys.all().empty()) {
-    return FailedPreconditionError(what +
-                                   "; pass that key with --archive-key-file")
+    return FailedPreconditionError(
+               Format("{}; pass that key with --archive-key-file", what))
         .WithReason(Reason::kArchiveKeyMissing);
   }
   std::string ids;
   for (const Key& key : keys.all()) ids += " " + HexId(key.id);
-  return FailedPreconditionError(what + ", which is not in the key file " +
-                                 keys.path() + " (it has" + ids +
-                                 "); add that key to the file")
+  return FailedPreconditionError(Format("{}, which is not in the key file {} "
+                                        "(it has{}); add that key to the file",
+                                        what, keys.path(), ids))
       .WithReason(Reason::kArchiveKeyMissing);
 }
 
@@ -93,24 +95,24 @@ StatusOr<size_t> CheckHeader(std::string_view name, std::string_view object) {
   if (object.size() < kNameAt + kCrcBytes ||
       crc32c::Value(object.substr(0, end)) !=
           LoadLittle32(object.data() + end)) {
-    return DataLossError("is damaged or truncated: the checksum of its " +
-                         std::to_string(object.size()) +
-                         " bytes does not match");
+    return DataLossError(Format(
+        "is damaged or truncated: the checksum of its {} bytes does not match",
+        object.size()));
   }
   if (object[kVersionAt] != kFormatVersion ||
       (object[kCipherAt] != kNoCipher && object[kCipherAt] != kAes256Gcm)) {
     return FailedPreconditionError(
-               "has a later format (version " +
-               std::to_string(static_cast<uint8_t>(object[kVersionAt])) +
-               "); use a newer release of Strata")
+               Format("has a later format (version {}); use a newer release of "
+                      "Strata",
+                      static_cast<uint8_t>(object[kVersionAt])))
         .WithReason(Reason::kUnsupportedFormat);
   }
   const size_t name_bytes = LoadLittle16(object.data() + kNameSizeAt);
   const std::string_view written =
       object.substr(0, end).substr(kNameAt, name_bytes);
   if (written != name || written.size() != name_bytes) {
-    return DataLossError("is foreign: it was written as " +
-                         Printable(written, 200));
+    return DataLossError(
+        Format("is foreign: it was written as {}", Printable(written, 200)));
   }
   return kNameAt + name_bytes;
 }
@@ -186,10 +188,10 @@ StatusOr<std::string> Unseal(std::string_view name, std::string object,
   // Otherwise anyone who can write to the archive could forge objects.
   if (!keys.reads_plain()) {
     return FailedPreconditionError(
-               "is not encrypted; if it was written before encryption was "
-               "turned on, "
-               "add the line \"unencrypted\" at the end of the key file " +
-               keys.path())
+               Format("is not encrypted; if it was written before encryption "
+                      "was turned on, add the line \"unencrypted\" at the end "
+                      "of the key file {}",
+                      keys.path()))
         .WithReason(Reason::kArchiveKeyMissing);
   }
   return Decompress(std::string_view(object).substr(after_name));

@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <string>
 
+#include "base/format.h"
+
 namespace strata::archive {
 namespace {
 
 std::string EntriesText(LogIndex first, LogIndex last) {
-  if (first == last) return "entry " + std::to_string(first.value());
-  return "entries " + std::to_string(first.value()) + " to " +
-         std::to_string(last.value());
+  if (first == last) return Format("entry {}", first);
+  return Format("entries {} to {}", first, last);
 }
 
 }  // namespace
@@ -27,10 +28,10 @@ Status ExplainHole(const Archive& archive, TimelineId timeline,
   if (const GapName* const gap = FindGap(gaps, first)) {
     const StatusOr<Gap> record = archive.GetGap(*gap);
     const bool says_why = record.ok() && !record->reason.empty();
-    return OutOfRangeError(archive.UrlOf(gap->ToString()) +
-                           " records a gap in the archive at " +
-                           EntriesText(gap->first, gap->last) +
-                           (says_why ? " (" + record->reason + ")" : ""));
+    return OutOfRangeError(Format(
+        "{} records a gap in the archive at {}{}",
+        archive.UrlOf(gap->ToString()), EntriesText(gap->first, gap->last),
+        says_why ? Format(" ({})", record->reason) : ""));
   }
   for (const GapName& gap : gaps) {
     if (gap.first > first) last = std::min(last, gap.first - 1);
@@ -38,9 +39,9 @@ Status ExplainHole(const Archive& archive, TimelineId timeline,
   // The name of a segment begins with its last index.
   std::string name = AfterSegments(timeline, last);
   name.back() = '-';
-  return DataLossError(
-      archive.UrlOf(name) + "*.seg is missing: no segment has " +
-      EntriesText(first, last) + ", and no gap is recorded there");
+  return DataLossError(Format(
+      "{}*.seg is missing: no segment has {}, and no gap is recorded there",
+      archive.UrlOf(name), EntriesText(first, last)));
 }
 
 }  // namespace strata::archive

@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "snapshot/db_snapshot.h"
 
@@ -107,14 +108,13 @@ StatusOr<Keys> Keys::Parse(std::string_view content, const std::string& path) {
       keys.keys_.push_back(MakeKey(*std::move(secret)));
     } else {
       return InvalidArgumentError(
-          "key file " + path + " line " + std::to_string(number) + ": " +
-          std::to_string(line.size()) +
-          " characters that are not a key: " + kHowToMakeAKey);
+          Format("key file {} line {}: {} characters that are not a key: {}",
+                 path, number, line.size(), kHowToMakeAKey));
     }
   }
   if (keys.keys_.empty()) {
-    return InvalidArgumentError("key file " + path +
-                                " has no key: " + kHowToMakeAKey);
+    return InvalidArgumentError(
+        Format("key file {} has no key: {}", path, kHowToMakeAKey));
   }
   return keys;
 }

@@ -91,13 +91,14 @@ std::string TimeText(int64_t time) {
 }
 
 std::string PositionText(const Position& position) {
-  const std::string entry = "entry " + Decimal(position.index.value());
+  const std::string entry = Format("entry {}", Decimal(position.index.value()));
   if (position.revision == Revision()) {
-    return position.time == 0 ? entry
-                              : entry + " (" + TimeText(position.time) + ")";
+    return position.time == 0
+               ? entry
+               : Format("{} ({})", entry, TimeText(position.time));
   }
-  return "revision " + std::to_string(position.revision.value()) + " (" +
-         entry + ", " + TimeText(position.time) + ")";
+  return Format("revision {} ({}, {})", position.revision, entry,
+                TimeText(position.time));
 }
 
 std::string SegmentName::ToString() const {

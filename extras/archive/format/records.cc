@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <type_traits>
 
+#include "base/format.h"
 #include "base/wire.h"
 #include "extras/archive/format/envelope.h"
 #include "node/common/layout.h"
@@ -166,7 +167,8 @@ StatusOr<std::optional<Origin>> ReadOrigin(Env* env,
   Origin origin;
   const Status read =
       content.ok() ? DecodeRecord(*content, &origin) : content.status();
-  if (!read.ok()) return read.WithMessage(path + " " + read.message());
+  if (!read.ok())
+    return read.WithMessage(Format("{} {}", path, read.message()));
   return std::optional<Origin>(origin);
 }
 

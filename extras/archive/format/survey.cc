@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 
+#include "base/format.h"
 #include "extras/archive/format/holes.h"
 
 namespace strata::archive {
@@ -54,7 +55,7 @@ class Surveyor {
     }
   }
   void ReportMissing(const std::string& name) {
-    Report(DataLossError(archive_.UrlOf(name) + " is missing"));
+    Report(DataLossError(Format("{} is missing", archive_.UrlOf(name))));
   }
 
   // Stops at the catalog's last segment: a listing that races with uploads may

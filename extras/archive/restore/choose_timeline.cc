@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "extras/archive/restore/plan.h"
 
@@ -102,25 +103,26 @@ std::string OriginText(const TimelineInfo& timeline) {
     text = record.forced ? "forced to a new cluster" : "branched";
     if (record.recovered()) text = "recovered";
     if (record.restored()) text = "restored or promoted";
-    text += " from " + TimelineText(record.parent.timeline);
+    text += Format(" from {}", TimelineText(record.parent.timeline));
     if (fork.revision != Revision()) {
-      text += " after revision " + std::to_string(fork.revision.value());
+      text += Format(" after revision {}", fork.revision);
     }
   }
-  text += " at " + TimeText(record.created) + ", by cluster " +
-          HexId(record.cluster.value());
-  if (record.history != 0) text += ", lineage " + HexId(record.history);
+  text += Format(" at {}, by cluster {}", TimeText(record.created),
+                 HexId(record.cluster.value()));
+  if (record.history != 0)
+    text += Format(", lineage {}", HexId(record.history));
   return text;
 }
 
 std::string ListingOf(const Timelines& timelines) {
   std::string text;
   for (const TimelineInfo* const each : timelines) {
-    text += "  " + TimelineText(each->id()) + ": " + OriginText(*each) +
-            "\n    " +
-            (each->bases.empty() ? "no base; changes up"
-                                 : PositionText(each->bases[0].position)) +
-            " to " + PositionText(each->End()) + "\n";
+    text += Format("  {}: {}\n    {} to {}\n", TimelineText(each->id()),
+                   OriginText(*each),
+                   each->bases.empty() ? "no base; changes up"
+                                       : PositionText(each->bases[0].position),
+                   PositionText(each->End()));
   }
   return text;
 }
@@ -132,30 +134,29 @@ StatusOr<const TimelineInfo*> NamedTimeline(const Archive& archive,
   for (const TimelineInfo& timeline : catalog.timelines) {
     if (!TimelineText(timeline.id()).starts_with(digits)) continue;
     if (named != nullptr) {
-      return InvalidArgumentError("several timelines begin with " +
-                                  Quoted(digits) + "; give more digits");
+      return InvalidArgumentError(Format(
+          "several timelines begin with {}; give more digits", Quoted(digits)));
     }
     named = &timeline;
   }
   if (named != nullptr) return named;
-  return NotFoundError(archive.UrlOf("") + " has no timeline " +
-                       Quoted(digits) +
-                       "; `stratautl archive list` shows them");
+  return NotFoundError(
+      Format("{} has no timeline {}; `stratautl archive list` shows them",
+             archive.UrlOf(""), Quoted(digits)));
 }
 
 // The error for a timeline that may be the newest, but cannot be placed.
 Status UnreadableRecord(const TimelineInfo& timeline) {
   const Status& status = timeline.record_status;
   if (status.code() == Code::kFailedPrecondition) {
-    return status.WithMessage(status.message() +
-                              "; until then nothing can be restored");
+    return status.WithMessage(
+        Format("{}; until then nothing can be restored", status.message()));
   }
   return DataLossError(
-      status.message() +
-      ", so the timelines cannot be ordered; with --timeline " +
-      TimelineText(timeline.id()) +
-      ", the last point that can be restored is " +
-      PositionText(timeline.End()));
+      Format("{}, so the timelines cannot be ordered; with --timeline {}, the "
+             "last point that can be restored is {}",
+             status.message(), TimelineText(timeline.id()),
+             PositionText(timeline.End())));
 }
 
 // If none fits, the one whose range explains that best.
@@ -184,9 +185,10 @@ StatusOr<const TimelineInfo*> ChooseTimeline(const Archive& archive,
   }
   if (std::ranges::none_of(all,
                            [](const auto* each) { return HadBase(*each); })) {
-    return NotFoundError(archive.UrlOf("") +
-                         " has no base yet; `stratactl endpoint status` shows "
-                         "whether the server fails to upload one");
+    return NotFoundError(
+        Format("{} has no base yet; `stratactl endpoint status` shows whether "
+               "the server fails to upload one",
+               archive.UrlOf("")));
   }
   Timelines fit = all;
   if (target.revision) {
@@ -197,20 +199,21 @@ StatusOr<const TimelineInfo*> ChooseTimeline(const Archive& archive,
   if (fit.empty()) fit = {NearestTo(all, target)};
   if (fit.size() > 1) {
     return FailedPreconditionError(
-               std::to_string(fit.size()) + " lineages in " +
-               archive.UrlOf("") + " fit:\n" + ListingOf(fit) +
-               "A disk was rolled back or copied, a member restarted empty, a "
-               "replaced primary came back, a restore was repeated, or two "
-               "clusters share the URL; choose one with --timeline")
+               Format("{} lineages in {} fit:\n"
+                      "{}A disk was rolled back or copied, a member restarted "
+                      "empty, a replaced primary came back, a restore was "
+                      "repeated, or two clusters share the URL; choose one "
+                      "with --timeline",
+                      fit.size(), archive.UrlOf(""), ListingOf(fit)))
         .WithReason(Reason::kTimelineRequired);
   }
   const TimelineInfo* const chosen = fit.front();
   if (!chosen->record_status.ok()) return UnreadableRecord(*chosen);
   if (HadBase(*chosen)) return chosen;
   return OutOfRangeError(
-             "timeline " + TimelineText(chosen->id()) +
-             " has no base yet. The archive has:\n" + ListingOf(all) +
-             "Wait for that base, or choose another with --timeline")
+             Format("timeline {} has no base yet. The archive has:\n"
+                    "{}Wait for that base, or choose another with --timeline",
+                    TimelineText(chosen->id()), ListingOf(all)))
       .WithReason(Reason::kTimelineRequired);
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "engine/store/lease_table.h"
 
 namespace strata::archive {
@@ -37,9 +38,9 @@ StatusOr<std::vector<std::pair<std::string, std::string>>> AuthRows(
 }
 
 std::string HashText(const engine::HashKvResult& hash) {
-  return "hash " + std::to_string(hash.hash) + " at revision " +
-         std::to_string(hash.current.value()) + ", compacted at " +
-         std::to_string(std::max<int64_t>(hash.compact_revision.value(), 0));
+  return Format("hash {} at revision {}, compacted at {}", hash.hash,
+                hash.current,
+                std::max<int64_t>(hash.compact_revision.value(), 0));
 }
 
 }  // namespace
@@ -48,8 +49,8 @@ StatusOr<std::string> DifferenceOf(const Replayer& a, const Replayer& b) {
   ASSIGN_OR_RETURN(const auto a_hash, a.store().HashKv(Revision()));
   ASSIGN_OR_RETURN(const auto b_hash, b.store().HashKv(Revision()));
   if (HashText(a_hash) != HashText(b_hash)) {
-    return "the keys differ (" + HashText(a_hash) + "; " + HashText(b_hash) +
-           ")";
+    return Format("the keys differ ({}; {})", HashText(a_hash),
+                  HashText(b_hash));
   }
   const int64_t least = std::max(a.manifest().settings.min_lease_ttl_seconds,
                                  b.manifest().settings.min_lease_ttl_seconds);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "base/format.h"
 #include "extras/archive/format/cursor.h"
 
 namespace strata::archive {
@@ -12,9 +13,8 @@ namespace {
 bool IsRecovery(const JumpName& jump) { return !jump.backward() && !jump.step; }
 
 std::string JumpText(const JumpName& jump) {
-  return "at entry " + std::to_string(jump.index.value()) +
-         " the archiver's clock jumped from " + TimeText(jump.from) + " to " +
-         TimeText(jump.to);
+  return Format("at entry {} the archiver's clock jumped from {} to {}",
+                jump.index, TimeText(jump.from), TimeText(jump.to));
 }
 
 bool Cancels(const JumpName& first, const JumpName& second) {
@@ -94,10 +94,10 @@ std::vector<ClockFault> ClockFaults(std::vector<JumpName> jumps) {
 
 Status UnknownTimeError(int64_t time, const std::string& why,
                         const Position& earliest, const Position& latest) {
-  return FailedPreconditionError(
-      "the state at " + TimeText(time) + " is unknown, because " + why +
-      ". It is between " + PositionText(earliest) + " and " +
-      PositionText(latest) + "; choose a revision with --to");
+  return FailedPreconditionError(Format(
+      "the state at {} is unknown, because {}. It is between {} and {}; choose "
+      "a revision with --to",
+      TimeText(time), why, PositionText(earliest), PositionText(latest)));
 }
 
 Status CheckCommitTimes(const Archive& archive, const TimelineInfo& timeline,
@@ -111,9 +111,9 @@ Status CheckCommitTimes(const Archive& archive, const TimelineInfo& timeline,
   if (latest.revision != plan->end.revision || latest.revision == Revision()) {
     return UnknownTimeError(time, why, plan->end, latest);
   }
-  plan->warnings.push_back(
-      why +
-      "; no key has changed in that interval, but leases and users may have");
+  plan->warnings.push_back(Format(
+      "{}; no key has changed in that interval, but leases and users may have",
+      why));
   return Status::Ok();
 }
 
@@ -138,16 +138,17 @@ Status CheckTimeAfterEnd(const Catalog& catalog, const TimelineInfo& timeline,
             ? std::max(origin.new_revision, origin.position.revision)
             : end.revision;
     if (first.revision == unchanged) continue;
-    return UnknownTimeError(time,
-                            "nothing was archived between timelines " +
-                                TimelineText(timeline.id()) + " and " +
-                                TimelineText(next.id()),
-                            end, first);
+    return UnknownTimeError(
+        time,
+        Format("nothing was archived between timelines {} and {}",
+               TimelineText(timeline.id()), TimelineText(next.id())),
+        end, first);
   }
   plan->after_end = true;
-  plan->warnings.push_back("the timeline ends at " + PositionText(end) +
-                           ", before that time; any later changes were not "
-                           "archived, and are missing");
+  plan->warnings.push_back(
+      Format("the timeline ends at {}, before that time; any later changes "
+             "were not archived, and are missing",
+             PositionText(end)));
   return Status::Ok();
 }
 

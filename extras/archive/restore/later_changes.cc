@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "base/format.h"
 #include "engine/key_bounds.h"
 #include "engine/key_value.h"
 #include "extras/archive/format/catalog.h"
@@ -87,11 +88,10 @@ Status RepeatPurges(const LaterPurges& later, const ReplayOptions& options,
   for (const ArchivedPurge* const purge : later.list) {
     const StatusOr<size_t> count = DeletePurgedValues(*purge, finder, point);
     if (EndsTimeline(count.status())) {
-      return FailedPreconditionError("cannot repeat the purge at " +
-                                     PositionText(purge->position) + ": " +
-                                     count.status().message() +
-                                     "; pass --keep-purged to `stratautl "
-                                     "archive restore`, and purge again");
+      return FailedPreconditionError(
+          Format("cannot repeat the purge at {}: {}; pass --keep-purged to "
+                 "`stratautl archive restore`, and purge again",
+                 PositionText(purge->position), count.status().message()));
     }
     RETURN_IF_ERROR(count.status());
     deleted += *count;
@@ -99,11 +99,10 @@ Status RepeatPurges(const LaterPurges& later, const ReplayOptions& options,
   }
   RETURN_IF_ERROR(point->Purge(ranges));
   options.Warn(FailedPreconditionError(
-      "repeated the purges that followed this point (purges: " +
-      std::to_string(ranges.size()) +
-      ", deleted keys: " + std::to_string(deleted) +
-      "). To take them back, pass --keep-purged to `stratautl archive "
-      "restore`"));
+      Format("repeated the purges that followed this point (purges: {}, "
+             "deleted keys: {}). To take them back, pass --keep-purged to "
+             "`stratautl archive restore`",
+             ranges.size(), deleted)));
   return Status::Ok();
 }
 

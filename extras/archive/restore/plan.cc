@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <optional>
 
+#include "base/format.h"
 #include "extras/archive/format/cursor.h"
 #include "extras/archive/format/holes.h"
 #include "extras/archive/restore/doubts.h"
@@ -37,15 +38,17 @@ std::vector<std::string> WarningsAbout(const Archive& archive,
   for (const TimelineInfo& other : catalog.timelines) {
     if (&other > &chosen && other.bases.empty() &&
         other.expired_before != kWholeTimeline) {
-      warnings.push_back("timeline " + TimelineText(other.id()) +
-                         " is newer, but has no base to restore from");
+      warnings.push_back(
+          Format("timeline {} is newer, but has no base to restore from",
+                 TimelineText(other.id())));
     }
   }
   if (!target.revision && !target.time &&
       std::ranges::count(catalog.promotions, chosen.id()) > 0) {
-    warnings.push_back(archive.UrlOf(PromotionName(chosen.id())) +
-                       " records that a standby was promoted, and this archive "
-                       "has none of its writes");
+    warnings.push_back(
+        Format("{} records that a standby was promoted, and this archive has "
+               "none of its writes",
+               archive.UrlOf(PromotionName(chosen.id()))));
   }
   return warnings;
 }
@@ -53,13 +56,15 @@ std::vector<std::string> WarningsAbout(const Archive& archive,
 Status NoBase(const Archive& archive, const TimelineInfo& timeline) {
   const std::string url = archive.UrlOf(TimelineFolder(timeline.id()));
   if (!timeline.bases.empty()) {
-    return OutOfRangeError("the earliest point that " + url + " has is " +
-                           PositionText(timeline.bases.front().position));
+    return OutOfRangeError(
+        Format("the earliest point that {} has is {}", url,
+               PositionText(timeline.bases.front().position)));
   }
   const Status lost = timeline.CheckEnd(archive);
-  const Status why = lost.ok() ? NotFoundError(url + " has no base") : lost;
-  return why.WithMessage(why.message() +
-                         "; no point of this timeline can be restored");
+  const Status why =
+      lost.ok() ? NotFoundError(Format("{} has no base", url)) : lost;
+  return why.WithMessage(
+      Format("{}; no point of this timeline can be restored", why.message()));
 }
 
 // A base may have its time from another member's clock, so the segments decide.
@@ -146,8 +151,9 @@ Status WithNextBase(const Status& error, const TimelineInfo& timeline,
                     LogIndex after) {
   for (const BaseName& base : timeline.bases) {
     if (base.position.index <= after) continue;
-    return error.WithMessage(error.message() + ", and the first after it is " +
-                             PositionText(base.position));
+    return error.WithMessage(Format("{}, and the first after it is {}",
+                                    error.message(),
+                                    PositionText(base.position)));
   }
   return error;
 }
@@ -173,10 +179,9 @@ Status FindEnd(const Archive& archive, const TimelineInfo& timeline,
                         plan->end.index);
   }
   if (!target.revision && !target.index) return Status::Ok();
-  return OutOfRangeError(
-      archive.UrlOf(TimelineFolder(plan->timeline)) +
-      " does not reach that far; the last point that can be restored is " +
-      PositionText(plan->end));
+  return OutOfRangeError(Format(
+      "{} does not reach that far; the last point that can be restored is {}",
+      archive.UrlOf(TimelineFolder(plan->timeline)), PositionText(plan->end)));
 }
 
 Status FindPoint(const Archive& archive, const TimelineInfo& timeline,
@@ -217,8 +222,8 @@ Status FindTime(const Archive& archive, const Catalog& catalog,
   }
   if (!unexplained.empty()) {
     plan->warnings.push_back(
-        unexplained +
-        ", so the times before or after that may be wrong by as much");
+        Format("{}, so the times before or after that may be wrong by as much",
+               unexplained));
   }
   RETURN_IF_ERROR(FindPoint(archive, timeline, search, plan));
   ASSIGN_OR_RETURN(const bool exact, FollowEntryTimes(archive, timeline, time,
@@ -254,10 +259,10 @@ StatusOr<RestorePlan> PlanRestore(const Archive& archive,
   if (!timeline->bases.empty() && timeline->head.ok() && timeline->head->base &&
       timeline->head->base->position.index >= timeline->expired_before &&
       std::ranges::count(timeline->bases, *timeline->head->base) == 0) {
-    plan.warnings.push_back(archive.UrlOf(timeline->head->base->ToString()) +
-                            " is missing");
-    found =
-        found.WithContext(plan.warnings.back() + ", and from an older base");
+    plan.warnings.push_back(Format(
+        "{} is missing", archive.UrlOf(timeline->head->base->ToString())));
+    found = found.WithContext(
+        Format("{}, and from an older base", plan.warnings.back()));
   }
   RETURN_IF_ERROR(found);
   return plan;
@@ -269,8 +274,8 @@ bool EndsTimeline(const Status& status) {
 
 Status WithLastPoint(const Status& error, const Position& last) {
   return error.WithMessage(
-      error.message() + "; the last point before it that can be restored is " +
-      PositionText(last));
+      Format("{}; the last point before it that can be restored is {}",
+             error.message(), PositionText(last)));
 }
 
 RestorePlan PlanBetween(const TimelineInfo& timeline, LogIndex from,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <variant>
 
+#include "base/format.h"
 #include "engine/history/coding.h"
 #include "engine/history/read/past_reader.h"
 #include "engine/key_bounds.h"
@@ -95,10 +96,10 @@ Status PurgeFinder::Search(const TimelineInfo& timeline, Position from,
   }
   ASSIGN_OR_RETURN(const bool complete, scan(timeline.End().index));
   if (!complete) {
-    source_.options->Warn(
-        DataLossError("the end of timeline " + TimelineText(timeline.id()) +
-                      " cannot be read, so a purge there would be missed; "
-                      "`stratautl archive verify` shows why"));
+    source_.options->Warn(DataLossError(
+        Format("the end of timeline {} cannot be read, so a purge there would "
+               "be missed; `stratautl archive verify` shows why",
+               TimelineText(timeline.id()))));
   }
   return Status::Ok();
 }
@@ -160,15 +161,15 @@ Status PurgeFinder::ResumeAt(const BaseName& base, uint64_t* count,
                              LaterPurges* found) {
   ASSIGN_OR_RETURN(const auto actual, CountAt(base));
   if (!actual) {
-    source_.options->Warn(
-        DataLossError(source_.archive->UrlOf(base.ToString()) +
-                      " cannot be read, so a purge before it would be missed"));
+    source_.options->Warn(DataLossError(
+        Format("{} cannot be read, so a purge before it would be missed",
+               source_.archive->UrlOf(base.ToString()))));
   } else if (*actual > std::exchange(*count, *actual)) {
     found->lost = FailedPreconditionError(
-        "the archive lacks the entry of a purge, so any value before " +
-        PositionText(base.position) +
-        " may be a purged one. Choose a point from there on, or pass "
-        "--keep-purged to `stratautl archive restore` and purge again");
+        Format("the archive lacks the entry of a purge, so any value before {} "
+               "may be a purged one. Choose a point from there on, or pass "
+               "--keep-purged to `stratautl archive restore` and purge again",
+               PositionText(base.position)));
   }
   return Status::Ok();
 }

@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "base/format.h"
 #include "extras/archive/format/cursor.h"
 #include "extras/archive/format/holes.h"
 
@@ -41,8 +42,9 @@ Status ReplayFromBase(const Archive& archive, const RestorePlan& plan,
   const Position& read = cursor.position();
   const bool reached = plan.target.revision == applied.revision;
   if (status.ok() && plan.target.revision && !reached) {
-    return OutOfRangeError(archive.UrlOf(TimelineFolder(plan.timeline)) +
-                           " skips that revision, at " + PositionText(applied));
+    return OutOfRangeError(Format("{} skips that revision, at {}",
+                                  archive.UrlOf(TimelineFolder(plan.timeline)),
+                                  PositionText(applied)));
   }
   if (status.ok() || !EndsTimeline(status)) return status;
   // The unreadable entries come after the wanted revision.
@@ -51,10 +53,10 @@ Status ReplayFromBase(const Archive& archive, const RestorePlan& plan,
     return Status::Ok();
   }
   return WithLastPoint(
-      bad_base.ok() ? status
-                    : bad_base.WithMessage(
-                          bad_base.message() +
-                          ", and from an older base: " + status.message()),
+      bad_base.ok()
+          ? status
+          : bad_base.WithMessage(Format("{}, and from an older base: {}",
+                                        bad_base.message(), status.message())),
       read.index < applied.index ? read : applied);
 }
 
@@ -81,10 +83,9 @@ StatusOr<std::unique_ptr<Replayer>> ReplayPlan(const Archive& archive,
     return replayer;
   }
   if (bad_bases.empty()) return InvalidArgumentError("the plan has no base");
-  return bad_bases[0].WithMessage(
-      bad_bases[0].message() +
-      "; there is no usable older base, so no point up to " +
-      PositionText(plan.end) + " can be restored");
+  return bad_bases[0].WithMessage(Format(
+      "{}; there is no usable older base, so no point up to {} can be restored",
+      bad_bases[0].message(), PositionText(plan.end)));
 }
 
 Status ContinueReplay(const Archive& archive, const RestorePlan& plan,

@@ -8,6 +8,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/format.h"
 #include "base/host/reply.h"
 #include "base/memory.h"
 #include "engine/backends/btree_backend.h"
@@ -117,14 +118,14 @@ StatusOr<std::unique_ptr<Replayer>> Replayer::Open(
       options.compression));
   const std::string url = archive.UrlOf(base.ToString());
   RETURN_IF_ERROR(replayer->OpenStore(directory).WithContext(
-      "cannot open the snapshot of " + url));
+      Format("cannot open the snapshot of {}", url)));
   const engine::Store& store = *replayer->store_;
   if (store.applied() != base.position.index ||
       (base.position.revision != Revision() &&
        store.revision() != base.position.revision)) {
-    return DataLossError(url + " is foreign: its snapshot is at revision " +
-                         std::to_string(store.revision().value()) + ", entry " +
-                         std::to_string(store.applied().value()));
+    return DataLossError(
+        Format("{} is foreign: its snapshot is at revision {}, entry {}", url,
+               store.revision(), store.applied()));
   }
   replayer->position_.revision = store.revision();
   return replayer;
@@ -236,10 +237,9 @@ Status Replayer::ApplyOne(const ArchivedEntry& archived,
   }
   const Revision revision = store_->revision();
   if (archived.revision != Revision() && archived.revision != revision) {
-    return DataLossError("it leads to revision " +
-                         std::to_string(revision.value()) + ", but led to " +
-                         std::to_string(archived.revision.value()) +
-                         " when it was archived");
+    return DataLossError(
+        Format("it leads to revision {}, but led to {} when it was archived",
+               revision, archived.revision));
   }
   position_ = {entry.index, revision, archived.time};
   term_ = entry.term;
@@ -266,8 +266,8 @@ bool Replayer::SkipsToKeepHistory(
 }
 
 Status Replayer::Explain(LogIndex index, const Status& status) const {
-  return DataLossError("cannot replay entry " + std::to_string(index.value()) +
-                       " of " + timeline_url_ + ": " + status.message());
+  return DataLossError(Format("cannot replay entry {} of {}: {}", index,
+                              timeline_url_, status.message()));
 }
 
 void Replayer::Note(const Status& status) {
@@ -314,10 +314,9 @@ StatusOr<bool> Replayer::CheckHash(const HashCheckpoint& recorded) {
     }
     if (own.hash == recorded.hash) return true;
     return DataLossError(
-        "the replay of " + timeline_url_ + " has hash " +
-        std::to_string(own.hash) + " at the compaction of revision " +
-        std::to_string(recorded.revision.value()) + ", but the cluster had " +
-        std::to_string(recorded.hash));
+        Format("the replay of {} has hash {} at the compaction of revision {}, "
+               "but the cluster had {}",
+               timeline_url_, own.hash, recorded.revision, recorded.hash));
   }
   return false;
 }

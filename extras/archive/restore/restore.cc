@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/meta.h"
 #include "extras/archive/restore/later_changes.h"
@@ -49,8 +50,8 @@ StatusOr<Database> MakeDatabase(const Archive& archive, const RestorePlan& plan,
       archive, plan, new_revision, dir.Path("later"), options, replayer.get()));
   const Revision last = replayer->store().revision();
   if (new_revision != Revision() && new_revision <= last) {
-    return InvalidArgumentError("the new revision must be above " +
-                                std::to_string(last.value()));
+    return InvalidArgumentError(
+        Format("the new revision must be above {}", last));
   }
   RETURN_IF_ERROR(options.Report({"writing the result", 0, 1}));
   RETURN_IF_ERROR(replayer->Close());
@@ -83,10 +84,10 @@ void Reserve(const Archive& archive, const Reservation& reservation,
   const Status put = archive.PutReservation(reservation);
   if (put.ok()) return;
   options.Warn(put.WithMessage(
-      "cannot record the new revision in the archive: " + put.message() +
-      "; until the new cluster has archived, give any other restore a higher "
-      "one, as with a --new-revision well above " +
-      std::to_string(reservation.revision.value())));
+      Format("cannot record the new revision in the archive: {}; until the new "
+             "cluster has archived, give any other restore a higher one, as "
+             "with a --new-revision well above {}",
+             put.message(), reservation.revision)));
 }
 
 }  // namespace
@@ -107,14 +108,14 @@ Status CheckRestoreTime(const Catalog& catalog, int64_t time, int64_t now,
     latest = std::max(latest, timeline.End().time);
   }
   if (time > latest && time - latest > kClockSkewNanos) {
-    return InvalidArgumentError(option + " " + TimeText(time) +
-                                " is in the future; check the time zone");
+    return InvalidArgumentError(Format(
+        "{} {} is in the future; check the time zone", option, TimeText(time)));
   }
   if (latest - kClockSkewNanos > now) {
     options.Warn(FailedPreconditionError(
-        "the archive ends at " + TimeText(latest) +
-        ", which is in the future; a clock is wrong, so the state may be that "
-        "of another time"));
+        Format("the archive ends at {}, which is in the future; a clock is "
+               "wrong, so the state may be that of another time",
+               TimeText(latest))));
   }
   return Status::Ok();
 }
@@ -136,9 +137,10 @@ StatusOr<Restored> RestoreArchive(const Archive& archive,
   const Revision next =
       request.new_revision.value_or(node::RevisionBeyond(highest));
   if (next != Revision() && next <= highest) {
-    return InvalidArgumentError("the new revision must be above " +
-                                std::to_string(highest.value()) +
-                                ", the highest revision in the archive");
+    return InvalidArgumentError(
+        Format("the new revision must be above {}, the highest revision in the "
+               "archive",
+               highest));
   }
   return RestoreDataDir(archive, plan, next, request.member, options);
 }
@@ -190,7 +192,8 @@ StatusOr<Restored> RestoreSnapshotFile(const Archive& archive,
                                        const std::string& path,
                                        const ReplayOptions& options) {
   Env* const env = options.env;
-  if (env->Exists(path)) return FailedPreconditionError(path + " exists");
+  if (env->Exists(path))
+    return FailedPreconditionError(Format("{} exists", path));
   ASSIGN_OR_RETURN(const std::unique_ptr<node::ScratchDir> dir,
                    node::ScratchDir::At(env, path + node::layout::kRestoring));
   ASSIGN_OR_RETURN(const Database database,

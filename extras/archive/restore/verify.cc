@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "base/format.h"
 #include "extras/archive/format/cursor.h"
 #include "extras/archive/format/survey.h"
 #include "extras/archive/restore/compare.h"
@@ -149,10 +150,10 @@ class Verifier {
                        DifferenceOf(**other, *replayer));
       ++result_.comparisons;
       if (difference.empty()) continue;
-      Report(DataLossError(
-          archive_.UrlOf(base.ToString()) + " does not match the replay from " +
-          archive_.UrlOf(replayer->manifest().name.ToString()) + ": " +
-          difference));
+      Report(DataLossError(Format(
+          "{} does not match the replay from {}: {}",
+          archive_.UrlOf(base.ToString()),
+          archive_.UrlOf(replayer->manifest().name.ToString()), difference)));
     }
     return Status::Ok();
   }
@@ -182,8 +183,8 @@ class Verifier {
       return Status::Ok();
     }
     return DataLossError(
-        archive_.UrlOf(name) +
-        " is foreign: no object of an archive has such a name");
+        Format("{} is foreign: no object of an archive has such a name",
+               archive_.UrlOf(name)));
   }
 
   // It was listed a moment ago, so it has just expired.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "extras/archive/format/base.h"
 #include "extras/archive/format/catalog.h"
 #include "extras/archive/format/keys.h"
@@ -23,12 +24,11 @@ constexpr int kPollsPerEndCheck = 20;
 
 Status ReplacedError(const Timeline& followed, const Timeline& newer) {
   return FailedPreconditionError(
-      "the standby follows timeline " + TimelineText(followed.id) +
-      ", but the archive has the newer timeline " + TimelineText(newer.id) +
-      " (" + newer.reason + ", " + TimeText(newer.created) +
-      "); empty the data directory to follow that one, or restart with "
-      "--standby-timeline " +
-      TimelineText(followed.id) + " to ignore it");
+      Format("the standby follows timeline {}, but the archive has the newer "
+             "timeline {} ({}, {}); empty the data directory to follow that "
+             "one, or restart with --standby-timeline {} to ignore it",
+             TimelineText(followed.id), TimelineText(newer.id), newer.reason,
+             TimeText(newer.created), TimelineText(followed.id)));
 }
 
 // Whether the error is about the access to the archive, not about one object.
@@ -96,16 +96,16 @@ Status ArchiveSource::Choose() {
     return NotFoundError(status.message());
   }
   if (status.reason() != Reason::kTimelineRequired) return status;
-  return status.WithMessage(status.message() +
-                            ", which stratad calls --standby-timeline");
+  return status.WithMessage(
+      Format("{}, which stratad calls --standby-timeline", status.message()));
 }
 
 Status ArchiveSource::Resume(const std::string& history) {
   if (!history.starts_with(options_.timeline)) {
     return FailedPreconditionError(
-        "--standby-timeline is " + options_.timeline +
-        ", but the data directory follows timeline " + history +
-        "; empty the directory to follow another one");
+        Format("--standby-timeline is {}, but the data directory follows "
+               "timeline {}; empty the directory to follow another one",
+               options_.timeline, history));
   }
   ASSIGN_OR_RETURN(timeline_, ParseHistory(history));
   return Status::Ok();
@@ -229,10 +229,10 @@ Status ArchiveSource::CheckEnd() {
 Status ArchiveSource::CheckNotReplaced() {
   const StatusOr<Timeline> followed = archive_->GetTimeline(timeline_);
   if (followed.status().code() == Code::kNotFound) {
-    return FailedPreconditionError(
-        archive_->UrlOf(TimelineName(timeline_)) +
-        " is missing: the standby's timeline has expired, or this is another "
-        "archive; check --standby-of, or empty the data directory");
+    return FailedPreconditionError(Format(
+        "{} is missing: the standby's timeline has expired, or this is another "
+        "archive; check --standby-of, or empty the data directory",
+        archive_->UrlOf(TimelineName(timeline_))));
   }
   RETURN_IF_ERROR(followed.status());
   if (!options_.timeline.empty()) return Status::Ok();
@@ -272,9 +272,8 @@ Status ArchiveSource::FetchDatabase(LogIndex after, const std::string& path) {
       replaced.code() == Code::kFailedPrecondition) {
     return replaced;
   }
-  return NotFoundError(archive_->UrlOf(BaseFolder(timeline_)) +
-                       " has no base after entry " +
-                       std::to_string(after.value()));
+  return NotFoundError(Format("{} has no base after entry {}",
+                              archive_->UrlOf(BaseFolder(timeline_)), after));
 }
 
 Status ArchiveSource::Download(const BaseName& base,

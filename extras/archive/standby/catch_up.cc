@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace strata::archive {
@@ -32,20 +33,24 @@ Duration QuietTime(std::optional<Duration> interval) {
 std::string PrimaryWarning(std::optional<Duration> interval, Duration quiet,
                            const Status& safe) {
   std::string known =
-      "Nothing has arrived from it for " +
-      DurationText(std::chrono::floor<std::chrono::seconds>(quiet));
+      Format("Nothing has arrived from it for {}",
+             DurationText(std::chrono::floor<std::chrono::seconds>(quiet)));
   if (!safe.ok()) {
-    known = "The promotion was forced despite this: " + safe.message();
+    known = Format("The promotion was forced despite this: {}", safe.message());
   } else if (!interval) {
     known += ", but its --archive-interval is unknown";
   } else if (quiet - kUploadTime < *interval) {
-    known += ", which is too short for its --archive-interval of " +
-             DurationText(*interval) + ", so it may be taking writes now";
+    known += Format(
+        ", which is too short for its --archive-interval of {}, so it may be "
+        "taking writes now",
+        DurationText(*interval));
   } else {
     known += ", so it is stopped, idle, or cut off from the archive";
   }
-  return "the standby cannot know whether the primary has stopped. " + known +
-         ". Make sure that it is stopped, and stays so";
+  return Format(
+      "the standby cannot know whether the primary has stopped. {}. Make sure "
+      "that it is stopped, and stays so",
+      known);
 }
 
 Status CatchUp::AwaitEnd() const {

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/shortage.h"
 #include "base/strings.h"
 #include "extras/archive/format/records.h"
@@ -63,7 +64,8 @@ StatusOr<StandbyState> DecodeState(const std::string& bytes,
     state.last_revision = Revision(last_revision);
     if (EncodeState(state) == bytes) return state;
   }
-  return DataLossError(path + " is damaged, or was written by a later release");
+  return DataLossError(
+      Format("{} is damaged, or was written by a later release", path));
 }
 
 std::string InitialCluster(const node::NodeOptions& member) {
@@ -85,16 +87,17 @@ Status CheckWalDirIsFree(Env* env, const node::NodeOptions& member) {
     ASSIGN_OR_RETURN(const std::string replaced, AbsolutePath(env, folder));
     if (!(path + "/").starts_with(replaced + "/")) continue;
     return FailedPreconditionError(
-        "--wal-dir " + wal_dir + " is in " + folder +
-        ", which a promotion replaces; leave the flag out, or name another "
-        "directory");
+        Format("--wal-dir {} is in {}, which a promotion replaces; leave the "
+               "flag out, or name another directory",
+               wal_dir, folder));
   }
   if (!env->Exists(wal_dir)) return Status::Ok();
   ASSIGN_OR_RETURN(const auto names, env->List(wal_dir));
   if (names.empty()) return Status::Ok();
   return FailedPreconditionError(
-      "--wal-dir " + wal_dir +
-      " is not empty; a standby creates its log there when it is promoted");
+      Format("--wal-dir {} is not empty; a standby creates its log there when "
+             "it is promoted",
+             wal_dir));
 }
 
 // Takes the steps that create a log, and leaves an empty directory.
@@ -108,10 +111,10 @@ Status ProbeWalDir(Env* env, const node::NodeOptions& member) {
   if (status.ok()) return status;
   env->Remove(temporary).IgnoreError();  // it may not exist
   return FailedPreconditionError(
-      "a promotion could not create its log in --wal-dir " + member.wal_dir +
-      ": " + status.message() +
-      "; name a directory whose parent is writable, and that is neither a "
-      "mount point nor a link");
+      Format("a promotion could not create its log in --wal-dir {}: {}; name a "
+             "directory whose parent is writable, and that is neither a mount "
+             "point nor a link",
+             member.wal_dir, status.message()));
 }
 
 }  // namespace
@@ -125,8 +128,9 @@ Status CheckStandbyOptions(const node::NodeOptions& member) {
                                              member.initial_cluster_token));
   if (members.size() > 1) {
     return InvalidArgumentError(
-        "--standby-of runs a single member, but --initial-cluster names " +
-        std::to_string(members.size()) + "; add the others after promotion");
+        Format("--standby-of runs a single member, but --initial-cluster names "
+               "{}; add the others after promotion",
+               members.size()));
   }
   return node::FindLocalMember(members, member.name,
                                member.initial_advertise_peer_urls)
@@ -158,27 +162,28 @@ StatusOr<StandbyState> StandbyDirectory::ReadState(
     return listed;
   if (listed.ok() && state.phase < Phase::kRestored) {
     return FailedPreconditionError(
-        member.data_dir +
-        " holds an ordinary member's data, which a standby would replace. To "
-        "run that member, also if it is a promoted standby, remove "
-        "--standby-of. For a new standby, keep this directory, and name "
-        "another with --data-dir");
+        Format("{} holds an ordinary member's data, which a standby would "
+               "replace. To run that member, also if it is a promoted standby, "
+               "remove --standby-of. For a new standby, keep this directory, "
+               "and name another with --data-dir",
+               member.data_dir));
   }
   if (!listed.ok() && state.phase == Phase::kPromoted) {
-    return FailedPreconditionError(
-        member.data_dir +
-        " was promoted, but its folder \"member\", which has all data, is "
+    return FailedPreconditionError(Format(
+        "{} was promoted, but its folder \"member\", which has all data, is "
         "missing. Put that folder back, or restore the archive. For a new "
-        "standby, name another directory with --data-dir");
+        "standby, name another directory with --data-dir",
+        member.data_dir));
   }
   if (state.phase == Phase::kFollowing ||
       (state.phase == Phase::kPromoting && state.wal_dir != member.wal_dir)) {
     RETURN_IF_ERROR(CheckWalDirIsFree(env, member));
   } else if (state.phase == Phase::kRestored &&
              state.wal_dir != member.wal_dir) {
-    return FailedPreconditionError("the promotion of " + member.data_dir +
-                                   " began with --wal-dir \"" + state.wal_dir +
-                                   "\"; start with that value to finish it");
+    return FailedPreconditionError(
+        Format("the promotion of {} began with --wal-dir \"{}\"; start with "
+               "that value to finish it",
+               member.data_dir, state.wal_dir));
   }
   return state;
 }
@@ -244,10 +249,10 @@ Status StandbyDirectory::CheckSpace() const {
   ASSIGN_OR_RETURN(const uint64_t bytes, database->Size());
   const uint64_t needed = bytes + kPromotionSpareBytes;
   if (*free >= needed) return Status::Ok();
-  return ResourceExhaustedError("a promotion copies the database, and needs " +
-                                std::to_string(needed >> 20) + " MiB in " +
-                                member_.data_dir + ", which has " +
-                                std::to_string(*free >> 20) + " MiB free");
+  return ResourceExhaustedError(
+      Format("a promotion copies the database, and needs {} MiB in {}, which "
+             "has {} MiB free",
+             needed >> 20, member_.data_dir, *free >> 20));
 }
 
 Status StandbyDirectory::BeginPromotion(Revision new_revision,

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/mutex.h"
 #include "base/posix/owner.h"
 #include "base/random.h"
@@ -50,7 +51,8 @@ class FileStore : public ObjectStore {
     RETURN_IF_ERROR(Explain("read", name, CheckRoot()));
     auto bytes = ReadFile(env_, PathOf(name), kMaxObjectBytes);
     if (bytes.status().code() == Code::kNotFound && CheckRoot().ok()) {
-      return NotFoundError("cannot read " + UrlOf(name) + ": no such object");
+      return NotFoundError(
+          Format("cannot read {}: no such object", UrlOf(name)));
     }
     RETURN_IF_ERROR(Explain("read", name, bytes.status()));
     return bytes;
@@ -132,15 +134,15 @@ Status FileStore::CheckRoot() {
   Status listed = env_->List(root_).status();
   if (listed.code() == Code::kNotFound) {
     return FailedPreconditionError(
-        "the directory " + root_ +
-        " does not exist; mount its file system, or create it for a new "
-        "archive");
+        Format("the directory {} does not exist; mount its file system, or "
+               "create it for a new archive",
+               root_));
   }
   if (!listed.ok() || !saw_incomplete) return listed;
   return UnavailableError(
-      root_ +
-      " no longer contains the archive; mount its file system, or create " +
-      incomplete_ + " to use the directory as it is");
+      Format("{} no longer contains the archive; mount its file system, or "
+             "create {} to use the directory as it is",
+             root_, incomplete_));
 }
 
 Status FileStore::Explain(const std::string& verb, std::string_view name,
@@ -153,10 +155,11 @@ Status FileStore::Explain(const std::string& verb, std::string_view name,
                           status.code() == Code::kOutOfRange ||
                           (status.code() == Code::kResourceExhausted &&
                            verb == "write" && !IsShortage(status));
-  const std::string what = "cannot " + verb + " " + UrlOf(name);
+  const std::string what = Format("cannot {} {}", verb, UrlOf(name));
   // An I/O error of a network file system may pass, so it is not damage.
-  return keeps_code ? status.WithContext(what)
-                    : UnavailableError(what + ": " + status.message());
+  return keeps_code
+             ? status.WithContext(what)
+             : UnavailableError(Format("{}: {}", what, status.message()));
 }
 
 Status FileStore::Write(const std::string& name, std::string_view bytes) {

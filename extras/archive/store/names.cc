@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "extras/archive/store/object_store.h"
 
@@ -21,12 +22,13 @@ bool IsObjectName(std::string_view name) {
 
 Status CheckObject(std::string_view name, uint64_t bytes) {
   if (!IsObjectName(name)) {
-    return InvalidArgumentError("invalid object name " + QuotedShort(name));
+    return InvalidArgumentError(
+        Format("invalid object name {}", QuotedShort(name)));
   }
   if (bytes > kMaxObjectBytes) {
     return InvalidArgumentError(
-        "object " + std::string(name) + " has " + std::to_string(bytes) +
-        " bytes; the limit is " + std::to_string(kMaxObjectBytes));
+        Format("object {} has {} bytes; the limit is {}", name, bytes,
+               kMaxObjectBytes));
   }
   return Status::Ok();
 }
@@ -36,7 +38,8 @@ Status CheckFolder(std::string_view folder) {
                          IsObjectName(folder.substr(0, folder.size() - 1)))) {
     return Status::Ok();
   }
-  return InvalidArgumentError("invalid folder name " + QuotedShort(folder));
+  return InvalidArgumentError(
+      Format("invalid folder name {}", QuotedShort(folder)));
 }
 
 }  // namespace strata::archive

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/format.h"
 #include "extras/archive/store/file_store.h"
 #include "extras/archive/store/s3/upload_headers.h"
 #include "extras/archive/store/s3_store.h"
@@ -35,7 +36,8 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(std::string_view url,
                                             {"AWS_CA_BUNDLE"})));
     auto tls = rpc::TlsContext::Make(options, deps.env, logger);
     if (!tls.ok()) {
-      return InvalidArgumentError("S3 CA file: " + tls.status().message());
+      return InvalidArgumentError(
+          Format("S3 CA file: {}", tls.status().message()));
     }
     parts.tls = std::move(*tls);
   } else if (!s3.ca_file.empty()) {

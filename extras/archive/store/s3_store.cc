@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "extras/archive/store/names.h"
 
@@ -65,7 +66,8 @@ class S3Store : public ObjectStore {
   Status Explain(const std::string& verb, std::string_view name,
                  const Status& status) const {
     if (status.ok()) return status;
-    Status error = status.WithContext("cannot " + verb + " " + UrlOf(name));
+    Status error =
+        status.WithContext(Format("cannot {} {}", verb, UrlOf(name)));
     if (error.code() != Code::kUnauthenticated &&
         error.code() != Code::kPermissionDenied) {
       return error;
@@ -93,10 +95,10 @@ Status S3Store::ReadPages(s3::ListQuery query, size_t limit,
     ASSIGN_OR_RETURN(const s3::ListPage page, bucket_.List(query));
     for (const auto& [key, bytes] : page.keys) {
       if (key <= previous || !key.starts_with(query.prefix)) {
-        return FailedPreconditionError(
-            "the server listed " + QuotedShort(key, 200) +
-            " out of order; an archive needs ListObjectsV2 with sorted keys, "
-            "which directory buckets lack");
+        return FailedPreconditionError(Format(
+            "the server listed {} out of order; an archive needs ListObjectsV2 "
+            "with sorted keys, which directory buckets lack",
+            QuotedShort(key, 200)));
       }
       previous = key;
       std::string name = key.substr(url_.prefix.size());

@@ -4,6 +4,7 @@
 #include <cctype>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -17,9 +18,9 @@ constexpr size_t kMaxBucketBytes = 255;
 
 Status InvalidUrl(std::string_view url, const std::string& why) {
   const bool may_be_secret = url.find_first_of("@?") != url.npos;
-  return InvalidArgumentError("invalid archive URL" +
-                              (may_be_secret ? "" : " " + Quoted(url)) + ": " +
-                              why);
+  return InvalidArgumentError(Format("invalid archive URL{}: {}",
+                                     may_be_secret ? "" : " " + Quoted(url),
+                                     why));
 }
 
 bool HasControl(std::string_view text) {
@@ -71,12 +72,13 @@ StatusOr<ArchiveUrl> ParseS3Url(std::string_view url, std::string_view rest) {
   // Servers and proxies disagree on what these mean.
   for (const char* const part : {"//", "/./", "/../"}) {
     if (path.find(part) != path.npos) {
-      return InvalidUrl(url, "the prefix contains " + Quoted(part));
+      return InvalidUrl(url, Format("the prefix contains {}", Quoted(part)));
     }
   }
   if (path.size() > kMaxPrefixBytes || HasControl(path) || !IsUtf8(path)) {
-    return InvalidUrl(url, "the prefix must be printable UTF-8 of less than " +
-                               std::to_string(kMaxPrefixBytes) + " bytes");
+    return InvalidUrl(
+        url, Format("the prefix must be printable UTF-8 of less than {} bytes",
+                    kMaxPrefixBytes));
   }
   parsed.prefix = path.substr(1);
   return parsed;

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/random.h"
 
 namespace strata::archive {
@@ -111,8 +112,8 @@ StatusOr<node::BaseCall> Archiver::RequestBase(uint64_t ticket) {
   if (ticket > published_.base_ticket) return node::BaseCall{.ticket = ticket};
   const StatusOr<BaseName>& base = published_.base;
   if (!base.ok()) {
-    return FailedPreconditionError("cannot take a base: " +
-                                   base.status().message());
+    return FailedPreconditionError(
+        Format("cannot take a base: {}", base.status().message()));
   }
   return node::BaseCall{ticket, TimelineText(base->timeline),
                         base->position.revision.value()};
@@ -429,9 +430,9 @@ void Archiver::ApplyRetention() {
     if (done.status().code() == Code::kPermissionDenied) {
       done = Status(
           Code::kPermissionDenied,
-          done.status().message() +
-              "; if the bucket forbids deleting, set --archive-retention to 0, "
-              "or above the bucket's own retention");
+          Format("{}; if the bucket forbids deleting, set --archive-retention "
+                 "to 0, or above the bucket's own retention",
+                 done.status().message()));
     }
     deps_.loop->Post([this, done] {
       if (detached_) return;
@@ -453,9 +454,9 @@ void Archiver::Report(const Status& status, Status* last, const char* what) {
   if (status.ok()) {
     deps_.logger->Info("the archive works again", {{"operation", what}});
   } else {
-    deps_.logger->Warn(std::string("failed to ") + what +
-                           "; writes continue, and archiving is retried",
-                       {{"url", options_.url}, {"error", status}});
+    deps_.logger->Warn(
+        Format("failed to {}; writes continue, and archiving is retried", what),
+        {{"url", options_.url}, {"error", status}});
   }
 }
 

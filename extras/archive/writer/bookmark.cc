@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 
 namespace strata::archive {
 namespace {
@@ -45,7 +46,8 @@ StatusOr<Bookmark> ReadBookmark(Env* env, const std::string& path) {
         .recovered = number(6) == 2};
     if (EncodeBookmark(bookmark) == bytes) return bookmark;
   }
-  return DataLossError(path + " offset 0: wrong size, version or checksum");
+  return DataLossError(
+      Format("{} offset 0: wrong size, version or checksum", path));
 }
 
 Status WriteBookmark(Env* env, const std::string& path,

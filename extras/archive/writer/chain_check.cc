@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/format.h"
 #include "extras/archive/format/base.h"
 #include "extras/archive/format/holes.h"
 
@@ -29,7 +30,8 @@ void ChainCheck::ReadVerifications() {
 Status ChainCheck::CheckChain(const BaseName& base, LogIndex end) {
   if (verify_failed() &&
       failure_.bases.find(base.ToString()) != std::string::npos) {
-    return DataLossError("a verification has failed: " + failure_.problem);
+    return DataLossError(
+        Format("a verification has failed: {}", failure_.problem));
   }
   RETURN_IF_ERROR(archive_->GetTimeline(base.timeline).status());
   RETURN_IF_ERROR(CheckBaseComplete(*archive_, base));
@@ -71,10 +73,10 @@ Status ChainCheck::Step(const TimelineEnd& end) {
   // During a rotation, another member may have a key that this one lacks.
   if (IsLockedObject(found)) return Status::Ok();
   if (!IsBadObject(found)) return found;
-  problem_ = DataLossError(
-      "the latest changes may not be restorable until a new base is "
-      "uploaded: " +
-      found.message());
+  problem_ =
+      DataLossError(Format("the latest changes may not be restorable until a "
+                           "new base is uploaded: {}",
+                           found.message()));
   return Status::Ok();
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/format.h"
 #include "node/common/layout.h"
 
 namespace strata::archive {
@@ -18,9 +19,10 @@ constexpr Duration kListingPause = std::chrono::seconds(10);
 Status ReplacedError(const std::string& record) {
   if (record.empty()) return Status::Ok();
   return FailedPreconditionError(
-      "this cluster has been replaced, as the archive records in " + record +
-      ". Stop it, and use the new cluster. If that was only a rehearsal, "
-      "delete that record, or archive to a new URL");
+      Format("this cluster has been replaced, as the archive records in {}. "
+             "Stop it, and use the new cluster. If that was only a rehearsal, "
+             "delete that record, or archive to a new URL",
+             record));
 }
 
 }  // namespace
@@ -301,7 +303,8 @@ Status Locator::Begin(const std::optional<Origin>& restored, bool cloned) {
   }
   ++timelines_begun_;
   WarnIfUnrelated(begun->record(), cloned);
-  Join(std::move(begun), "began a new timeline of the archive: " + reason);
+  Join(std::move(begun),
+       Format("began a new timeline of the archive: {}", reason));
   return Status::Ok();
 }
 

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
+
 namespace strata::archive {
 namespace {
 
@@ -87,9 +89,9 @@ StatusOr<Verdict> CompareFingerprints(const Archive& archive,
   if (local.epoch != 0 && local.epoch == stored.epoch && local.checksum != 0 &&
       stored.checksum != 0 && local.checksum != stored.checksum) {
     return DataLossError(
-        "at entry " + std::to_string(index.value()) +
-        " this member has another running checksum than the archive" +
-        kDivergedAdvice);
+        Format("at entry {} this member has another running checksum than the "
+               "archive{}",
+               index, kDivergedAdvice));
   }
   for (const auto field : {&Fingerprint::checksum, &Fingerprint::epoch}) {
     if (local.*field == 0 || stored.*field == 0) continue;
@@ -115,11 +117,9 @@ Status CheckSameRevision(TimelineId timeline, LogIndex index, Revision local,
   if (local == archived || local == Revision() || archived == Revision()) {
     return Status::Ok();
   }
-  return DataLossError("entry " + std::to_string(index.value()) +
-                       " led to revision " + std::to_string(local.value()) +
-                       " on this member, but to " +
-                       std::to_string(archived.value()) + " in timeline " +
-                       TimelineText(timeline) + kDivergedAdvice);
+  return DataLossError(Format(
+      "entry {} led to revision {} on this member, but to {} in timeline {}{}",
+      index, local, archived, TimelineText(timeline), kDivergedAdvice));
 }
 
 }  // namespace

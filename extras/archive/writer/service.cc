@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/loop/timer_queue.h"
 #include "base/posix/environment.h"
 #include "extras/archive/store/file_store.h"
@@ -32,8 +33,8 @@ constexpr Duration kCentury = std::chrono::hours(24 * 365 * 100);
 Status RequireOption(bool holds, const std::string& flag,
                      const std::string& field, const std::string& what) {
   if (holds) return Status::Ok();
-  return InvalidArgumentError(
-      "--archive-" + flag + " (ArchiveOptions::" + field + ") must be " + what);
+  return InvalidArgumentError(Format(
+      "--archive-{} (ArchiveOptions::{}) must be {}", flag, field, what));
 }
 
 Status CheckArchiveOptions(const ArchiveOptions& options,
@@ -106,9 +107,9 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenStoreByDriver(const std::string& url,
   }
   if (s3.driver == nullptr) {
     return InvalidArgumentError(
-        url +
-        " needs the S3 client: set the option s3.driver to "
-        "strata::GetS3Driver(), and link //:strata_s3");
+        Format("{} needs the S3 client: set the option s3.driver to "
+               "strata::GetS3Driver(), and link //:strata_s3",
+               url));
   }
   return s3.driver->open(url, s3,
                          {.env = env,
@@ -155,20 +156,20 @@ Status Service::CheckHasNoData() {
   const std::string url = segments_.store->UrlOf("");
   if (!has_data.ok()) {
     return FailedPreconditionError(
-        node_.data_dir +
-        " holds no store, and Strata cannot tell whether the archive has "
-        "data: " +
-        (has_data.status().code() == Code::kCanceled
-             ? url + " does not respond"
-             : has_data.status().message()) +
-        ". Check the path and the mount, and try again. To create an empty "
-        "store anyway, open it once without the archive");
+        Format("{} holds no store, and Strata cannot tell whether the archive "
+               "has data: {}. Check the path and the mount, and try again. To "
+               "create an empty store anyway, open it once without the archive",
+               node_.data_dir,
+               has_data.status().code() == Code::kCanceled
+                   ? Format("{} does not respond", url)
+                   : has_data.status().message()));
   }
   if (!*has_data) return Status::Ok();
   return FailedPreconditionError(
-      node_.data_dir + " holds no store, but the archive " + url +
-      " has data. Check the path and the mount, restore the archive into that "
-      "directory, or give a new store an archive of its own");
+      Format("{} holds no store, but the archive {} has data. Check the path "
+             "and the mount, restore the archive into that directory, or give "
+             "a new store an archive of its own",
+             node_.data_dir, url));
 }
 
 Status Service::CheckDestination() {
@@ -187,9 +188,9 @@ Status Service::CheckDestination() {
     return Status::Ok();
   }
   return FailedPreconditionError(
-      "nothing would be backed up, so check the archive's URL and "
-      "permissions: " +
-      tried.message());
+      Format("nothing would be backed up, so check the archive's URL and "
+             "permissions: {}",
+             tried.message()));
 }
 
 // After an error, the next check writes the file again.
@@ -250,8 +251,8 @@ StatusOr<Revision> Service::NewestRevision() const {
   const Archiver::Progress progress = archiver_->progress();
   if (progress.stats.failing) return progress.stats.error;
   if (progress.newest != Revision()) return progress.newest;
-  return NotFoundError("the member has not found its timeline in " +
-                       options_.url);
+  return NotFoundError(
+      Format("the member has not found its timeline in {}", options_.url));
 }
 
 // A missed notification costs only one poll.
@@ -281,9 +282,9 @@ Status Service::Wait(Revision revision, Duration timeout,
     if (now >= deadline) {
       const Status& error = progress.stats.error;
       return Status(Code::kDeadlineExceeded,
-                    options_.url + " has only revision " +
-                        std::to_string(progress.stats.revision.value()) +
-                        (error.ok() ? "" : ": " + error.message()));
+                    Format("{} has only revision {}{}", options_.url,
+                           progress.stats.revision,
+                           error.ok() ? "" : ": " + error.message()));
     }
     AwaitProgress(deadline - now);
   }

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/format.h"
 #include "extras/archive/format/expire.h"
 
 namespace strata::archive {
@@ -201,8 +202,8 @@ bool TimelineFinder::Supersedes(const Timeline& restored,
 }
 
 std::string TimelineFinder::Describe(const Timeline& timeline) const {
-  return archive_->UrlOf(TimelineFolder(timeline.id)) + " (" + timeline.reason +
-         ", " + TimeText(timeline.created) + ")";
+  return Format("{} ({}, {})", archive_->UrlOf(TimelineFolder(timeline.id)),
+                timeline.reason, TimeText(timeline.created));
 }
 
 std::string TimelineFinder::ForcingOf(const Timeline& own) const {
@@ -225,7 +226,8 @@ StatusOr<std::string> TimelineFinder::ReplacementOf(const Timeline& own) const {
   ASSIGN_OR_RETURN(const auto promoted, archive_->ListPromotions());
   for (const TimelineId id : promoted) {
     if (!same.contains(id)) continue;
-    return archive_->UrlOf(PromotionName(id)) + " (promotion of a standby)";
+    return Format("{} (promotion of a standby)",
+                  archive_->UrlOf(PromotionName(id)));
   }
   return std::string();
 }

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "extras/imports/kine/kine_table.h"
 #include "plugins/postgres/connection.h"
 #include "plugins/postgres/conninfo.h"
@@ -269,9 +270,8 @@ Status PostgresKineTable::CheckNoSessions() {
         Query(kSelectSessions, {opened_at_, kCompactRow,
                                 std::string(1, may_be_polled ? '\1' : '\0')}));
     if (sessions.size() == 0) return Status::Ok();
-    return InUseError("PostgreSQL's process " +
-                      std::string(sessions.Bytes(0, 0)) +
-                      " polls or writes it");
+    return InUseError(Format("PostgreSQL's process {} polls or writes it",
+                             sessions.Bytes(0, 0)));
   });
 }
 

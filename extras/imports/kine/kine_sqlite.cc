@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "extras/imports/kine/kine_table.h"
 #include "extras/imports/kine/sqlite_file.h"
 
@@ -30,9 +31,10 @@ class SqliteKineTable final : public KineTable {
   // kine always has a write-ahead log, which only a clean exit removes.
   std::string Warning() const override {
     if (HasSqliteLog(path_)) return "";
-    return "there is no " + path_ +
-           "-wal. If the file was copied without it, the latest writes are "
-           "missing; import a copy of the whole directory then";
+    return Format(
+        "there is no {}-wal. If the file was copied without it, the latest "
+        "writes are missing; import a copy of the whole directory then",
+        path_);
   }
 
  private:
@@ -60,7 +62,7 @@ class SqliteKineTable final : public KineTable {
 
   Status CheckNoSessions() override {
     ASSIGN_OR_RETURN(const bool in_use, IsSqliteInUse(path_));
-    return in_use ? InUseError("another process has " + path_ + " open")
+    return in_use ? InUseError(Format("another process has {} open", path_))
                   : Status::Ok();
   }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "plugins/postgres/conninfo.h"
 
 namespace strata::utl {
@@ -47,14 +48,15 @@ StatusOr<std::string> SqlitePathOf(std::string_view endpoint) {
 }  // namespace
 
 Status KineTable::NotKineError(const std::string& why) {
-  return FailedPreconditionError("the table kine is not kine's: " + why +
-                                 "; check the database in KINE_URL");
+  return FailedPreconditionError(Format(
+      "the table kine is not kine's: {}; check the database in KINE_URL", why));
 }
 
 Status KineTable::InUseError(const std::string& why) {
   return FailedPreconditionError(
-      "kine's table is still in use: " + why +
-      "; stop every k3s server and kine, and run the import again");
+      Format("kine's table is still in use: {}; stop every k3s server and "
+             "kine, and run the import again",
+             why));
 }
 
 StatusOr<std::unique_ptr<KineTable>> KineTable::Open(
@@ -87,13 +89,13 @@ Status KineTable::CheckColumns(const Columns& columns) {
   for (const auto& [name, type] : columns) {
     const auto column = expected.extract(name);
     if (column.empty() || (!type.empty() && column.mapped() != type)) {
-      return NotKineError("it has a column " + Printable(name) +
-                          (type.empty() ? "" : " of type " + Printable(type)));
+      return NotKineError(
+          Format("it has a column {}{}", Printable(name),
+                 type.empty() ? "" : Format(" of type {}", Printable(type))));
     }
   }
   if (expected.empty()) return Status::Ok();
-  return NotKineError("it has no column " +
-                      std::string(expected.begin()->first));
+  return NotKineError(Format("it has no column {}", expected.begin()->first));
 }
 
 // A compaction may have removed the rows with the highest ids.
@@ -105,7 +107,7 @@ StatusOr<KineTable::State> KineTable::StateOf(
   }
   const int64_t highest = std::max(highest_id, *compacted);
   if (highest < 1 || highest > INT64_MAX / 2) {
-    return NotKineError("its revision is " + std::to_string(highest));
+    return NotKineError(Format("its revision is {}", highest));
   }
   return State{.revision = Revision(highest), .compacted = *compacted};
 }
@@ -115,16 +117,16 @@ Status KineTable::CheckUnused() {
   RETURN_IF_ERROR(CheckNoSessions());
   ASSIGN_OR_RETURN(const State now, ReadState());
   if (now == opened_) return Status::Ok();
-  return InUseError("it has changed since the import began at revision " +
-                    std::to_string(opened_.revision.value()));
+  return InUseError(
+      Format("it has changed since the import began at revision {}",
+             opened_.revision));
 }
 
 Status KineTable::ForEachKey(const Visitor& visit) {
   return ForEachCurrentRow([&](const Row& row) {
     if (row.name == kCompactRow) return Status::Ok();
     if (!row.is_valid) {
-      return NotKineError("its row " + std::to_string(row.id) +
-                          " is not a valid change");
+      return NotKineError(Format("its row {} is not a valid change", row.id));
     }
     const Revision id(row.id);
     if (id > opened_.revision) return InUseError("it has a new row");

@@ -11,6 +11,7 @@
 #include <system_error>
 
 #include "base/bytes.h"
+#include "base/format.h"
 
 namespace strata::utl {
 namespace {
@@ -55,11 +56,10 @@ StatusOr<SqliteApi> LoadSqlite() {
     return api;
   }
   const char* const cause = dlerror();
-  return FailedPreconditionError(
-      "cannot load SQLite's library (" +
-      std::string(cause == nullptr ? "" : cause) +
-      "); install the package libsqlite3-0 on Debian and Ubuntu, or "
-      "sqlite-libs on Fedora and RHEL");
+  return FailedPreconditionError(Format(
+      "cannot load SQLite's library ({}); install the package libsqlite3-0 on "
+      "Debian and Ubuntu, or sqlite-libs on Fedora and RHEL",
+      cause == nullptr ? "" : cause));
 }
 
 class StatementRow final : public SqliteRow {
@@ -87,7 +87,7 @@ class StatementRow final : public SqliteRow {
 StatusOr<std::string> SqliteUriOf(const std::string& path) {
   std::error_code error;
   const std::string real = std::filesystem::canonical(path, error);
-  if (error) return ErrnoError("open " + path, error.value());
+  if (error) return ErrnoError(Format("open {}", path), error.value());
   std::string uri = "file:";
   for (const char& c : real) uri += c == '/' ? "/" : "%" + ToHex({&c, 1});
   return HasSqliteLog(real) ? uri : uri + "?immutable=1";
@@ -117,12 +117,12 @@ Status QuerySqlite(const std::string& path, const std::string& sql,
     RETURN_IF_ERROR(visit(StatementRow(api, statement)));
   }
   if (result == kSqliteDone) return Status::Ok();
-  return FailedPreconditionError(
-      "cannot read " + path + " with SQLite: " + api.errmsg(db) +
-      (LacksLogIndex(path)
-           ? ". It has a -wal file, for which SQLite must create a -shm file; "
-             "copy the whole directory to a place where you can write"
-           : ""));
+  return FailedPreconditionError(Format(
+      "cannot read {} with SQLite: {}{}", path, api.errmsg(db),
+      LacksLogIndex(path)
+          ? ". It has a -wal file, for which SQLite must create a -shm file; "
+            "copy the whole directory to a place where you can write"
+          : ""));
 }
 
 bool HasSqliteLog(const std::string& path) {
@@ -134,12 +134,13 @@ bool HasSqliteLog(const std::string& path) {
 
 StatusOr<bool> IsSqliteInUse(const std::string& path) {
   const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-  if (file < 0) return ErrnoError("open " + path, errno);
+  if (file < 0) return ErrnoError(Format("open {}", path), errno);
   struct flock lock = {};  // the whole file
   lock.l_type = F_WRLCK;
   const int error = fcntl(file, F_GETLK, &lock) == 0 ? 0 : errno;
   close(file);
-  if (error != 0) return ErrnoError("check the locks of " + path, error);
+  if (error != 0)
+    return ErrnoError(Format("check the locks of {}", path), error);
   return lock.l_type != F_UNLCK;
 }
 

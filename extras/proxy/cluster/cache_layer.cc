@@ -3,6 +3,7 @@
 #include <functional>
 #include <utility>
 
+#include "base/format.h"
 #include "rpc/api/method_table.h"
 
 namespace strata::proxy {
@@ -103,7 +104,7 @@ void CacheLayer::Read(const etcdserverpb::RangeRequest& request,
                       const Done& done) {
   // The length prefix separates the token from the request.
   std::string question =
-      std::to_string(settings.token.size()) + " " + settings.token + bytes;
+      Format("{} {}{}", settings.token.size(), settings.token, bytes);
   if (const auto kept = cache_->Find(question, loop()->Now())) {
     return done(*kept);
   }

@@ -1,5 +1,6 @@
 #include "extras/proxy/cluster/callers.h"
 
+#include "base/format.h"
 #include "base/limits.h"
 
 namespace strata::proxy {
@@ -17,8 +18,8 @@ std::string Callers::IdentityOf(std::string_view token) const {
   if (token.empty()) return "nobody";
   const MutexLock lock(&mutex_);
   const auto found = users_.find(std::string(token));
-  return found == users_.end() ? "token " + std::string(token)
-                               : "user " + found->second;
+  return found == users_.end() ? Format("token {}", token)
+                               : Format("user {}", found->second);
 }
 
 }  // namespace strata::proxy

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/status.h"
 #include "library/db/key_intervals.h"
 #include "library/db/txn/footprint.h"
@@ -121,9 +122,11 @@ class Attempt {
 Attempt& AttemptOf(Transaction& txn);
 
 inline Status TooManyConflicts(int attempts) {
-  return Status(Code::kAborted,
-                "another writer changed a key that was read in each of " +
-                    std::to_string(attempts) + " attempts");
+  return Status(
+      Code::kAborted,
+      Format(
+          "another writer changed a key that was read in each of {} attempts",
+          attempts));
 }
 
 }  // namespace strata::api

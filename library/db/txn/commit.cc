@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "engine/store/txn_writes.h"
 
 namespace strata::api {
@@ -39,11 +40,10 @@ StatusOr<TxnResult> SendAttempt(Db* db, Attempt* attempt) {
   }
   if (result.status().reason() != Reason::kTooManyOps) return result;
   return result.status().WithHint(
-      "the transaction has " + std::to_string(txn.compare.size()) +
-      " reads, including the keys in its ranges, and " +
-      std::to_string(writes) +
-      " writes, and max_txn_ops limits each (a server's default is 128); use "
-      "smaller transactions, or raise that limit");
+      Format("the transaction has {} reads, including the keys in its ranges, "
+             "and {} writes, and max_txn_ops limits each (a server's default "
+             "is 128); use smaller transactions, or raise that limit",
+             txn.compare.size(), writes));
 }
 
 // A Txn of its own: a nested one would count toward the limit on operations.

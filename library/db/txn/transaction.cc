@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "base/shortage.h"
 #include "base/status.h"
 #include "base/text.h"
@@ -286,15 +287,16 @@ StatusOr<int64_t> Transaction::Increment(std::string_view key, int64_t delta,
     const char* const end = text.data() + text.size();
     const auto [stop, error] = std::from_chars(text.data(), end, number);
     if (error != std::errc() || stop != end) {
-      return FailedPreconditionError(
-          "cannot increment " + QuotedShort(key) +
-          ": its value is not a decimal integer of 64 bits");
+      return FailedPreconditionError(Format(
+          "cannot increment {}: its value is not a decimal integer of 64 bits",
+          QuotedShort(key)));
     }
     ttl.reset();
   }
   if (__builtin_add_overflow(number, delta, &number)) {
-    return OutOfRangeError("cannot increment " + QuotedShort(key) +
-                           ": the result does not fit into 64 bits");
+    return OutOfRangeError(
+        Format("cannot increment {}: the result does not fit into 64 bits",
+               QuotedShort(key)));
   }
   // ignore_lease is an error for a key that does not exist.
   Put({.key = key,

@@ -1,5 +1,6 @@
 #include "library/db/undo/purge_check.h"
 
+#include "base/format.h"
 #include "base/text.h"
 #include "engine/key_bounds.h"
 #include "library/db/gaps.h"
@@ -23,8 +24,9 @@ Status PurgeCheck::Check(const std::string& key, Revision past) {
   if (!purged) return Status::Ok();
   return Status(
       Code::kAborted,
-      QuotedShort(key) +
-          " has been purged since the plan was made, and nothing was written");
+      Format(
+          "{} has been purged since the plan was made, and nothing was written",
+          QuotedShort(key)));
 }
 
 }  // namespace strata::undo

@@ -4,6 +4,7 @@
 #include <optional>
 #include <set>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "engine/key_bounds.h"
 #include "library/db/gaps.h"
@@ -16,8 +17,8 @@ namespace {
 constexpr size_t kPrefixTriesMax = 32;
 
 std::string BeginAfter(Revision revision) {
-  return "to revert only later revisions, set `after` (--since) to " +
-         std::to_string(revision.value());
+  return Format("to revert only later revisions, set `after` (--since) to {}",
+                revision);
 }
 
 // Returns a short prefix of one of `keys` whose history is fully known in the
@@ -74,9 +75,10 @@ std::string RemedyForSpan(const Db& db, const RevertOptions& options) {
   if (known_from > options.after && known_from < until)
     remedy = BeginAfter(known_from);
   if (!has_known_keys) return remedy;
-  return remedy + (remedy.empty() ? "" : "; ") +
-         "to go further back, revert one revision at a time, or set `prefix` "
-         "(--prefix) to keys whose history is kept";
+  return Format(
+      "{}{}to go further back, revert one revision at a time, or set `prefix` "
+      "(--prefix) to keys whose history is kept",
+      remedy, remedy.empty() ? "" : "; ");
 }
 
 std::string RemedyForRevision(const Db& db, const RevertOptions& options,
@@ -89,9 +91,9 @@ std::string RemedyForRevision(const Db& db, const RevertOptions& options,
       {.revision = is_span ? options.after : revision - 1, .until = revision},
       options.prefix.value_or("").size(), keys);
   if (!prefix || prefix == options.prefix) return remedy;
-  return remedy + (is_span ? "; " : "") +
-         "to revert only a known part, set `prefix` (--prefix) to " +
-         QuotedShort(*prefix, 256);
+  return Format(
+      "{}{}to revert only a known part, set `prefix` (--prefix) to {}", remedy,
+      is_span ? "; " : "", QuotedShort(*prefix, 256));
 }
 
 }  // namespace strata::undo

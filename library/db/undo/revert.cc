@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "base/host/threads.h"
 #include "base/limits.h"
 #include "base/shortage.h"
@@ -38,13 +39,14 @@ bool TouchesLock(const KeyDiff& key) {
 
 Status WithSizeRemedy(const Status& error, const RevertOptions& options) {
   if (!IsTooLarge(error)) return error;
-  return error.WithHint(
-      std::string("a revert is one write, and this one exceeds the store's ") +
-      (error.reason() == Reason::kTooManyOps
-           ? "max_txn_ops (--max-txn-ops of a server, by default 128 keys)"
-           : "max_request_bytes (--max-request-bytes of a server)") +
-      ", so nothing was written; raise that limit, " + RemedyForSize(options) +
-      ", or use undo, which can take several writes");
+  return error.WithHint(Format(
+      "a revert is one write, and this one exceeds the store's {}, so nothing "
+      "was written; raise that limit, {}, or use undo, which can take several "
+      "writes",
+      error.reason() == Reason::kTooManyOps
+          ? "max_txn_ops (--max-txn-ops of a server, by default 128 keys)"
+          : "max_request_bytes (--max-request-bytes of a server)",
+      RemedyForSize(options)));
 }
 
 // Takes the revisions back one at a time, the newest first, on a copy of their
@@ -246,8 +248,8 @@ class Reversal {
           return SameValue(wanted, diff.before) ||
                  rules_.Ignores({diff.before, wanted});
         });
-    const std::string undo = "undo that revision's keys to revision " +
-                             std::to_string(revision.revision.value() - 1);
+    const std::string undo = Format("undo that revision's keys to revision {}",
+                                    revision.revision.value() - 1);
     std::string hint = "nothing was written";
     if (is_back && !obstacle.conflict.expired)
       hint += "; that revision seems to be reverted already";
@@ -256,14 +258,14 @@ class Reversal {
           "; to revert the other revisions, set `skip_conflicts` "
           "(--skip-conflicts)";
     } else if (obstacle.conflict.expired) {
-      hint += "; to restore all but that key, " + undo;
+      hint += Format("; to restore all but that key, {}", undo);
     } else if (!is_back) {
       // The conflict names only the key's last change. If there were several,
       // reverting that one is not enough.
       hint += obstacle.can_be_reverted
                   ? "; revert the key's later changes, the newest first, or "
                   : "; ";
-      hint += undo + ", which discards their later changes";
+      hint += Format("{}, which discards their later changes", undo);
     }
     return Status(Code::kAborted, obstacle.conflict.ToString()).WithHint(hint);
   }
@@ -468,15 +470,15 @@ StatusOr<bool> api::Attempt::RestoresPurged() const {
 }
 
 std::string RevertConflict::ToString() const {
-  std::string text = "cannot revert revision " +
-                     std::to_string(revision.value()) + ": " +
-                     QuotedShort(key, 256);
-  if (expired) return text + " had a value whose lease or deadline has ended";
+  std::string text =
+      Format("cannot revert revision {}: {}", revision, QuotedShort(key, 256));
+  if (expired)
+    return Format("{} had a value whose lease or deadline has ended", text);
   text += " was changed since";
-  if (changed != Revision())
-    text += ", in revision " + std::to_string(changed.value());
-  if (!by.empty()) text += " by " + QuotedShort(by, kAuthorBytesMax);
-  if (!user.empty()) text += " as user " + QuotedShort(user, kAuthorBytesMax);
+  if (changed != Revision()) text += Format(", in revision {}", changed);
+  if (!by.empty()) text += Format(" by {}", QuotedShort(by, kAuthorBytesMax));
+  if (!user.empty())
+    text += Format(" as user {}", QuotedShort(user, kAuthorBytesMax));
   return text;
 }
 

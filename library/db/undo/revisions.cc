@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "engine/history/history_gap.h"
 #include "engine/key_bounds.h"
@@ -87,11 +88,11 @@ class RevisionReader {
     RETURN_IF_ERROR(MeasureRevisions(&db_, options_, unproven_));
     RETURN_IF_ERROR(JudgeUnproven());
     if (!is_one() || !revisions_.empty()) return std::move(revisions_);
-    return NotFoundError(
-        "revision " + std::to_string(options_.revision.value()) +
-        " has no change" +
-        (options_.prefix ? " under " + QuotedShort(*options_.prefix) : "") +
-        ", or its keys were purged");
+    return NotFoundError(Format(
+        "revision {} has no change{}, or its keys were purged",
+        options_.revision,
+        options_.prefix ? Format(" under {}", QuotedShort(*options_.prefix))
+                        : ""));
   }
 
  private:
@@ -108,9 +109,9 @@ class RevisionReader {
                (change.prev ? (*change.prev)->value.size() : 0);
       if (bytes > options_.max_bytes) {
         return ResourceExhaustedError(
-            "the selected changes exceed `max_bytes` (--max-bytes), and "
-            "nothing was written; raise that limit, or " +
-            RemedyForSize(options_));
+            Format("the selected changes exceed `max_bytes` (--max-bytes), and "
+                   "nothing was written; raise that limit, or {}",
+                   RemedyForSize(options_)));
       }
       changes_.push_back(change);
     }
@@ -169,20 +170,19 @@ class RevisionReader {
     const auto known = std::ranges::find_if(
         changes_, [](const auto& change) { return change.prev.has_value(); });
     if (known == changes_.end()) return "";
-    return "to restore a key whose earlier value is known, such as " +
-           QuotedShort(known->kv->key, 256) + ", undo it to revision " +
-           std::to_string(options_.revision.value() - 1) +
-           ", which discards its later changes too";
+    return Format(
+        "to restore a key whose earlier value is known, such as {}, undo it to "
+        "revision {}, which discards its later changes too",
+        QuotedShort(known->kv->key, 256), options_.revision.value() - 1);
   }
 
   Status UnknownPast(Revision revision, const std::string& why,
                      std::span<const std::string_view> keys) const {
     const std::string remedy = RemedyForRevision(db_, options_, revision, keys);
     return OutOfRangeError(
-               "cannot revert revision " + std::to_string(revision.value()) +
-               ": " + why + "; " +
-               (remedy.empty() ? "put the values that you want instead"
-                               : remedy))
+               Format("cannot revert revision {}: {}; {}", revision, why,
+                      remedy.empty() ? "put the values that you want instead"
+                                     : remedy))
         .WithReason(Reason::kCompacted);
   }
 
@@ -223,11 +223,12 @@ class RevisionReader {
     for (auto at = first; at != changes_.end(); ++at) {
       if (at == first || (at - 1)->kv->key != at->kv->key) {
         if (!at->prev && (at->is_delete || at->kv->version != 1)) {
-          return UnknownPast(revision,
-                             "the earlier value of " +
-                                 QuotedShort(at->kv->key) +
-                                 " was purged or compacted, or is lost",
-                             KeysOf({first, changes_.end()}));
+          return UnknownPast(
+              revision,
+              Format(
+                  "the earlier value of {} was purged or compacted, or is lost",
+                  QuotedShort(at->kv->key)),
+              KeysOf({first, changes_.end()}));
         }
         keys.push_back({at->prev, std::nullopt});
       }
@@ -276,11 +277,11 @@ class RevisionReader {
     if (revision > *purged_) return Status::Ok();
     diff->uncertain = true;
     if (revision >= latest_purged_.oldest_revision) return Status::Ok();
-    return UnknownPast(revision,
-                       "it may also have changed " +
-                           QuotedShort(latest_purged_.begin) +
-                           ", whose past was purged",
-                       KeysOf(*diff));
+    return UnknownPast(
+        revision,
+        Format("it may also have changed {}, whose past was purged",
+               QuotedShort(latest_purged_.begin)),
+        KeysOf(*diff));
   }
 
   Status FindPurges() {

@@ -6,6 +6,7 @@
 #include <new>
 #include <utility>
 
+#include "base/format.h"
 #include "base/shortage.h"
 #include "library/db/undo/applier.h"
 #include "library/db/undo/atomic_write.h"
@@ -191,10 +192,10 @@ class DbJob final : public Job, public Steps {
     std::string hint = applied.hint();
     hint += hint.empty() ? "" : "; ";
     return applied.WithHint(
-        hint + "the undo has restored " + std::to_string(result_.written) +
-        (result_.written == 1 ? " key" : " keys") + "; undo to revision " +
-        std::to_string(result_.to.value()) + " to finish it, or to " +
-        std::to_string(result_.from.value()) + " to reverse it");
+        Format("{}the undo has restored {}{}; undo to revision {} to finish "
+               "it, or to {} to reverse it",
+               hint, result_.written, result_.written == 1 ? " key" : " keys",
+               result_.to, result_.from));
   }
 
   Status CheckDelete() const {

@@ -1,6 +1,7 @@
 #include "node/cluster/lineage/data_summary.h"
 
 #include "base/bytes.h"
+#include "base/format.h"
 
 namespace strata::node {
 namespace {
@@ -45,11 +46,14 @@ std::vector<uint64_t> DataSummary::ToNumbers() const {
 
 std::string DataSummary::Text() const {
   const std::string name =
-      (lineage.id == 0 ? "a new lineage" : "lineage " + HexId(lineage.id)) +
-      " (" + std::string(OriginName(lineage.origin)) + ")";
-  if (revision == Revision()) return name + ", whose keys are not counted yet";
-  return name + " at revision " + std::to_string(revision.value()) + ", with " +
-         std::to_string(keys) + (keys == 1 ? " key" : " keys");
+      Format("{} ({})",
+             lineage.id == 0 ? "a new lineage"
+                             : Format("lineage {}", HexId(lineage.id)),
+             OriginName(lineage.origin));
+  if (revision == Revision())
+    return Format("{}, whose keys are not counted yet", name);
+  return Format("{} at revision {}, with {}{}", name, revision, keys,
+                keys == 1 ? " key" : " keys");
 }
 
 bool LineagesDiffer(const Lineage& a, const Lineage& b) {

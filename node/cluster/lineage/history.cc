@@ -3,6 +3,7 @@
 #include <array>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "node/cluster/lineage/numbers.h"
 
 namespace strata::node {
@@ -109,12 +110,11 @@ std::optional<History> DecodeHistory(std::string_view bytes) {
 std::string DescribeHistory(const History& history) {
   const Lineage& lineage = history.lineage;
   std::string text = lineage.id == 0 ? "a lineage without identity"
-                                     : "lineage " + HexId(lineage.id);
+                                     : Format("lineage {}", HexId(lineage.id));
   text += " (" + std::string(OriginName(lineage.origin));
-  if (lineage.parent != 0) text += " from " + HexId(lineage.parent);
-  return text + ") at entry " + std::to_string(history.applied.value()) +
-         " of term " + std::to_string(history.term.value()) + ", revision " +
-         std::to_string(history.revision.value());
+  if (lineage.parent != 0) text += Format(" from {}", HexId(lineage.parent));
+  return Format("{}) at entry {} of term {}, revision {}", text,
+                history.applied, history.term, history.revision);
 }
 
 std::string EncodeMark(const HistoryMark& mark) {

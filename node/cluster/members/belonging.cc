@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "node/cluster/members/peer_gate.h"
 #include "node/state/removed.h"
@@ -75,8 +76,8 @@ Status PeerGate::CheckForcings() {
         witness_->Judge(lineage, now - process.forced.value_or(now));
     if (verdict != QuorumWitness::Verdict::kYield) continue;
     return SupersededError(
-        "a peer was forced into a new cluster without this member: " +
-        DescribeMismatch(id, process.greeting) + kReplaceAdvice);
+        Format("a peer was forced into a new cluster without this member: {}{}",
+               DescribeMismatch(id, process.greeting), kReplaceAdvice));
   }
   return Status::Ok();
 }
@@ -94,19 +95,18 @@ Status PeerGate::CheckBelonging() const {
     const auto self = [this] { return HexId(member_->self.value()); };
     if (process.greeting.outdated_process == member_->history.process()) {
       return ForeignHistoryError(
-          "another process has run as member " + self() + " on a copy of " +
-          member_->options.data_dir +
-          ", and has voted or acknowledged entries that this one lacks. Stop "
-          "that process if it is a mistake" +
-          kReplaceAdvice);
+          Format("another process has run as member {} on a copy of {}, and "
+                 "has voted or acknowledged entries that this one lacks. Stop "
+                 "that process if it is a mistake{}",
+                 self(), member_->options.data_dir, kReplaceAdvice));
     }
     if (!leaderless) continue;
     if (process.sees_other_since &&
         process.heard - *process.sees_other_since > kCopyPatience) {
-      return ForeignHistoryError("another process runs as member " + self() +
-                                 ", so " + member_->options.data_dir +
-                                 " is a copy. Its data is unchanged. " +
-                                 kCopyAdvice);
+      return ForeignHistoryError(
+          Format("another process runs as member {}, so {} is a copy. Its data "
+                 "is unchanged. {}",
+                 self(), member_->options.data_dir, kCopyAdvice));
     }
     if (process.relation != Relation::kForeign || HasLeftBehind(process))
       continue;
@@ -123,23 +123,23 @@ Status PeerGate::CheckBelonging() const {
 
 std::string PeerGate::DescribeTwoClusters() const {
   const auto revisions = [this](Revision theirs) {
-    return ". This side is at revision " +
-           std::to_string(member_->history.history().revision.value()) +
-           ", and the other at " + std::to_string(theirs.value()) +
-           kTwoClustersAdvice;
+    return Format(". This side is at revision {}, and the other at {}{}",
+                  member_->history.history().revision, theirs,
+                  kTwoClustersAdvice);
   };
   if (rival_ && IsRecent(rival_->heard)) {
-    return "there are two clusters: this one was forced or recovered while a "
-           "majority of the old one kept working, including member " +
-           HexId(rival_->member.value()) + revisions(rival_->revision);
+    return Format(
+        "there are two clusters: this one was forced or recovered while a "
+        "majority of the old one kept working, including member {}{}",
+        HexId(rival_->member.value()), revisions(rival_->revision));
   }
   for (const auto& [id, process] : processes_) {
     const History& theirs = process.greeting.history;
     if (theirs.lineage.id != disproved_ || !HasLeftBehind(process)) continue;
-    return "there are two clusters: member " +
-           NameOfMember(member_->cluster, id) +
-           " was forced into a new one while this one kept working" +
-           revisions(theirs.revision);
+    return Format(
+        "there are two clusters: member {} was forced into a new one while "
+        "this one kept working{}",
+        NameOfMember(member_->cluster, id), revisions(theirs.revision));
   }
   return "";
 }
@@ -152,11 +152,11 @@ std::string PeerGate::DescribeRefusal(MemberId member,
     return "the members are comparing their keys";
   if (process.sees_other_since) return "another process runs as this member";
   if (ListsOtherCluster()) {
-    return std::string(
-               "it cannot reach this member, whose --initial-cluster lists "
-               "only peers that are not in the cluster. If this member has "
-               "moved, correct that flag. ") +
-           kCopyAdvice;
+    return Format(
+        "it cannot reach this member, whose --initial-cluster lists only peers "
+        "that are not in the cluster. If this member has moved, correct that "
+        "flag. {}",
+        kCopyAdvice);
   }
   return "it has not admitted this member; its log says why";
 }
@@ -166,11 +166,10 @@ PeerReport PeerGate::MakeReport() const {
   for (const MemberId id : stand_ins_.Lasting(member_->world.loop->Now())) {
     const auto record = member_->cluster.Find(id);
     if (!record) continue;
-    report.unreachable.push_back(
-        "member " + NameOfMember(member_->cluster, id) +
-        " works, but cannot be reached at " + Join(record->peer_urls, ",") +
-        ", so it can receive no snapshot. If it has moved, run `stratactl "
-        "member update`");
+    report.unreachable.push_back(Format(
+        "member {} works, but cannot be reached at {}, so it can receive no "
+        "snapshot. If it has moved, run `stratactl member update`",
+        NameOfMember(member_->cluster, id), Join(record->peer_urls, ",")));
   }
   return report;
 }

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <variant>
 
+#include "base/format.h"
+
 namespace strata::node {
 namespace {
 
@@ -51,7 +53,8 @@ void DamageAlarms::Clear() {
 Status DamageAlarms::HaltedError(Code code) const {
   const MutexLock lock(&mutex_);
   const std::string whose = may_have_peers_ ? "this member's" : "the";
-  return Status(code, whose + " database is damaged: " + damage_.message(),
+  return Status(code,
+                Format("{} database is damaged: {}", whose, damage_.message()),
                 Reason::kDamaged);
 }
 

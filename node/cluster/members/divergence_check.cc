@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 
 namespace strata::node {
 namespace {
@@ -133,9 +134,8 @@ void DivergenceCheck::Blame(const Agreement& agreement, std::string_view what) {
   for (const MemberId id : wrong) {
     if (member_->cluster.IsRemoved(id)) continue;
     const std::string why =
-        id == MemberId()
-            ? "no " + std::string(what) + " has a majority"
-            : "its " + std::string(what) + " differs from the majority's";
+        id == MemberId() ? Format("no {} has a majority", what)
+                         : Format("its {} differs from the majority's", what);
     member_->world.logger->Error(
         "found data inconsistency; raising the CORRUPT alarm",
         {{"member-id", HexId(id.value())},

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "node/state/cluster.h"
 
@@ -23,12 +24,13 @@ void LogLeaderChange(const MemberContext& member, MemberId before, MemberId now,
   const std::string self = HexId(member.self.value());
   const std::string from = HexId(before.value());
   const std::string to = HexId(now.value());
-  const std::string at_term = " at term " + std::to_string(term.value());
-  if (now == member.self) logger->Info(self + " became leader" + at_term);
-  std::string event = " changed leader from " + from + " to " + to;
-  if (before == MemberId()) event = " elected leader " + to;
-  if (now == MemberId()) event = " lost leader " + from;
-  logger->Info("raft.node: " + self + event + at_term);
+  const std::string at_term = Format(" at term {}", term);
+  if (now == member.self)
+    logger->Info(Format("{} became leader{}", self, at_term));
+  std::string event = Format(" changed leader from {} to {}", from, to);
+  if (before == MemberId()) event = Format(" elected leader {}", to);
+  if (now == MemberId()) event = Format(" lost leader {}", from);
+  logger->Info(Format("raft.node: {}{}{}", self, event, at_term));
 }
 
 void LogVersionChange(const MemberContext& member, const std::string& before) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "node/common/errors.h"
 
 namespace strata::node {
@@ -94,9 +95,9 @@ void FeatureSupport::Heard(MemberId id,
       peer.refusal =
           has ? Status::Ok()
               : Unsupported(feature_,
-                            "member " + HexId(id.value()) + " runs " +
-                                (release->knows_new_voters ? "an older Strata"
-                                                           : "etcd"));
+                            Format("member {} runs {}", HexId(id.value()),
+                                   release->knows_new_voters ? "an older Strata"
+                                                             : "etcd"));
     } else if (feature_ == Feature::kKeptHistory) {
       peer.refusal = Status::Ok();  // it catches up after its upgrade
     }

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <optional>
 
+#include "base/format.h"
+
 namespace strata::node {
 namespace {
 
@@ -120,8 +122,8 @@ Status HistoryGuard::Tick(raft::Raft* raft) {
   }
   const uint64_t id = member_->history.current().id;
   if (std::exchange(logged_id_, id) != id) {
-    member_->world.logger->Info("this member has " +
-                                DescribeHistory(member_->history.history()));
+    member_->world.logger->Info(Format(
+        "this member has {}", DescribeHistory(member_->history.history())));
   }
   divergence_.Tick(raft->leader());
   witness_.Tick(raft->leader(), raft->log().last_index(), IsPeerAbsent());

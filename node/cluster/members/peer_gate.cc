@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "node/cluster/members/key_comparison.h"
 #include "node/directory/identity.h"
@@ -43,9 +44,10 @@ void LogComparison(Logger* logger, MemberId peer, Revision revision,
 Status InvalidGreeting() { return InvalidArgumentError("invalid greeting"); }
 
 Status Unverified(MemberId member, std::string_view why) {
-  return Status(Code::kUnauthenticated,
-                "the caller has not responded at the peer URLs of member " +
-                    HexId(member.value()) + std::string(why));
+  return Status(
+      Code::kUnauthenticated,
+      Format("the caller has not responded at the peer URLs of member {}{}",
+             HexId(member.value()), why));
 }
 
 }  // namespace
@@ -145,8 +147,9 @@ Status PeerGate::Called(MemberId member, std::string_view greeting) {
 Status PeerGate::CheckCaller(MemberId member, const Greeting& theirs) {
   if (stand_ins_.Outdates(member, theirs)) {
     Status refusal = FailedPreconditionError(
-        "another process has since voted or acknowledged entries as member " +
-        HexId(member.value()) + ", which this one lacks");
+        Format("another process has since voted or acknowledged entries as "
+               "member {}, which this one lacks",
+               HexId(member.value())));
     Warn(member, refusal);
     return refusal;
   }
@@ -283,17 +286,18 @@ std::string PeerGate::DescribeMismatch(MemberId member,
   const auto known = processes_.find(member);
   if (known != processes_.end() && known->second.hashes_differ_at &&
       known->second.greeting.process == theirs.process) {
-    return "lineage mismatch: members " + self + " and " + peer +
-           " have different key hashes at revision " +
-           std::to_string(known->second.hashes_differ_at->value()) +
-           "; compare all members with `stratactl endpoint hashkv`";
+    return Format(
+        "lineage mismatch: members {} and {} have different key hashes at "
+        "revision {}; compare all members with `stratactl endpoint hashkv`",
+        self, peer, known->second.hashes_differ_at->value());
   }
   const History own = member_->history.history();
   const bool forked =
       own.lineage.id != 0 && own.lineage.id == theirs.history.lineage.id;
-  return "lineage mismatch: member " + self + " has " + DescribeHistory(own) +
-         ", and member " + peer + " has " + DescribeHistory(theirs.history) +
-         (forked ? "; the logs have forked, as after a rollback of disks" : "");
+  return Format(
+      "lineage mismatch: member {} has {}, and member {} has {}{}", self,
+      DescribeHistory(own), peer, DescribeHistory(theirs.history),
+      forked ? "; the logs have forked, as after a rollback of disks" : "");
 }
 
 void PeerGate::Warn(MemberId member, const Status& why) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "node/directory/identity.h"
 #include "node/state/removed.h"
@@ -22,9 +23,9 @@ constexpr int kRepeatTimeouts = 30;
 constexpr int kSilentTimeouts = 60;
 
 std::string Label(const snapshot::MemberRecord& member) {
-  return "member " + HexId(member.id.value()) + " (" +
-         (member.name.empty() ? Join(member.peer_urls, ",") : member.name) +
-         ")";
+  return Format(
+      "member {} ({})", HexId(member.id.value()),
+      member.name.empty() ? Join(member.peer_urls, ",") : member.name);
 }
 
 // The member that the applicant used to be: the one at its URLs, or else the
@@ -43,8 +44,9 @@ StatusOr<std::optional<snapshot::MemberRecord>> FindOld(
   if (found.empty()) return std::optional<snapshot::MemberRecord>();
   if (found.size() == 1) return std::optional(found[0]);
   return FailedPreconditionError(
-      "both " + Label(found[0]) + " and " + Label(found[1]) +
-      " match this name or these peer URLs; remove the one that is lost");
+      Format("both {} and {} match this name or these peer URLs; remove the "
+             "one that is lost",
+             Label(found[0]), Label(found[1])));
 }
 
 bool RunsAs(const StatusOr<PeerState>& answer, MemberId id) {
@@ -58,12 +60,14 @@ Status CheckApplicant(const Application& application,
                       const StatusOr<PeerState>& answer) {
   const std::string urls = Join(application.peer_urls, ",");
   if (!answer.ok()) {
-    return UnavailableError("the leader cannot reach the new member at " +
-                            urls + ": " + answer.status().message());
+    return UnavailableError(
+        Format("the leader cannot reach the new member at {}: {}", urls,
+               answer.status().message()));
   }
   if (answer->nonce == application.nonce) return Status::Ok();
-  return FailedPreconditionError("another process answers at " + urls +
-                                 "; stop it, or correct the peer URLs");
+  return FailedPreconditionError(
+      Format("another process answers at {}; stop it, or correct the peer URLs",
+             urls));
 }
 
 }  // namespace
@@ -85,8 +89,8 @@ void Admissions::Apply(const Application& application, bool certified,
   // The barrier proves that there is a quorum and that the members are current.
   open_.node->ReadIndex(strand_.Bind([this, pending](const Status& read) {
     if (read.ok()) return Examine(pending);
-    Finish(pending,
-           UnavailableError("the leader has no quorum: " + read.message()));
+    Finish(pending, UnavailableError(Format("the leader has no quorum: {}",
+                                            read.message())));
   }));
 }
 
@@ -143,8 +147,9 @@ void Admissions::Examine(const CasePtr& pending) {
     if (known->second.name.empty() && known->second.is_learner) {
       return Finish(pending, Admit(pending->id));
     }
-    return Finish(pending, Status(Code::kAlreadyExists,
-                                  Label(known->second) + " has run before"));
+    return Finish(pending,
+                  Status(Code::kAlreadyExists,
+                         Format("{} has run before", Label(known->second))));
   }
   const auto old = FindOld(membership, pending->application);
   if (!old.ok()) return Finish(pending, old.status());
@@ -234,14 +239,15 @@ Status Admissions::CheckOldIsGone(const Case& pending) {
           HasBeenSilent(old)) {
         return Status::Ok();
       }
-      return UnavailableError(Label(*pending.old) +
-                              " has other peer URLs, and may yet come back");
+      return UnavailableError(
+          Format("{} has other peer URLs, and may yet come back",
+                 Label(*pending.old)));
     }
   }
   silent_since_.erase(old);
-  return FailedPreconditionError(
-      Label(*pending.old) +
-      " still answers; stop that process, or give this one another --name");
+  return FailedPreconditionError(Format(
+      "{} still answers; stop that process, or give this one another --name",
+      Label(*pending.old)));
 }
 
 Status Admissions::CheckQuorum(const Case& pending) const {
@@ -269,10 +275,9 @@ Status Admissions::CheckQuorum(const Case& pending) const {
     }
   }
   if (up <= voters / 2) {
-    return UnavailableError(
-        "only " + std::to_string(up) + " of " + std::to_string(voters) +
-        " voters would remain, which is no quorum" +
-        (down.empty() ? "" : "; not running: " + Join(down, ",")));
+    return UnavailableError(Format(
+        "only {} of {} voters would remain, which is no quorum{}", up, voters,
+        down.empty() ? "" : Format("; not running: {}", Join(down, ","))));
   }
   // An etcd member would refuse a second learner, and so disagree with others.
   if (has_learner && !all_strata) {
@@ -287,13 +292,14 @@ Status Admissions::CheckTurn(const Case& pending) {
   const std::string& name = pending.application.name;
   const Time now = context_->deps.loop->Now();
   if (changing_ || (now < turn_end_ && turn_ != name)) {
-    return UnavailableError(turn_ + " is rejoining; one member at a time");
+    return UnavailableError(
+        Format("{} is rejoining; one member at a time", turn_));
   }
   std::erase_if(admitted_, [&](const auto& admitted) {
     return now >= admitted.second + context_->Timeouts(kRepeatTimeouts);
   });
   if (pending.old && admitted_.contains(name)) {
-    return UnavailableError(name + " has just been replaced");
+    return UnavailableError(Format("{} has just been replaced", name));
   }
   // Replacing a learner does not change which voters are missing.
   if (pending.old && pending.old->is_learner) return Status::Ok();
@@ -302,8 +308,8 @@ Status Admissions::CheckTurn(const Case& pending) {
     if (!member.becomes_voter) continue;
     if (RunsAs(answer, id)) silent_since_.erase(id);
     if (!HasBeenSilent(id)) {
-      return UnavailableError(Label(member) +
-                              " is catching up; one member at a time");
+      return UnavailableError(
+          Format("{} is catching up; one member at a time", Label(member)));
     }
   }
   return Status::Ok();
@@ -314,8 +320,9 @@ void Admissions::RemoveOld(const CasePtr& pending) {
       pending->old->id, strand_.Bind([this, pending](const auto& members) {
         if (!members.ok()) {
           changing_ = false;
-          return Finish(pending, UnavailableError("cannot remove the old id: " +
-                                                  members.status().message()));
+          return Finish(pending,
+                        UnavailableError(Format("cannot remove the old id: {}",
+                                                members.status().message())));
         }
         context_->Count(Step::kMemberRemoved, Label(*pending->old));
         context_->deps.logger->Warn(
@@ -339,8 +346,9 @@ void Admissions::AddNew(const CasePtr& pending) {
                                                pending](const auto& members) {
     changing_ = false;
     if (!members.ok()) {
-      return Finish(pending, UnavailableError("cannot add the new id: " +
-                                              members.status().message()));
+      return Finish(pending,
+                    UnavailableError(Format("cannot add the new id: {}",
+                                            members.status().message())));
     }
     turn_end_ = {};
     admitted_[pending->application.name] = context_->deps.loop->Now();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "node/cluster/rejoin/old_files.h"
 #include "node/directory/identity.h"
@@ -30,7 +31,8 @@ void AddUnlessKnown(const Urls& urls, std::vector<Urls>* members) {
 
 // Why a peer that runs no node keeps this member from proceeding.
 std::string Obstacle(const StatusOr<PeerState>& answer) {
-  if (!answer.ok()) return "does not answer: " + answer.status().message();
+  if (!answer.ok())
+    return Format("does not answer: {}", answer.status().message());
   if (answer->condition == Condition::kForeign) {
     return "runs etcd, or a release without --auto-rejoin; start this member "
            "without that flag, after `member remove` and `member add` if it "
@@ -231,12 +233,14 @@ void Applicant::TryToFound(const std::vector<Urls>& asked,
       }
       obstacle = "has another --name, --initial-cluster or token";
     }
-    missing += "; " + (listed ? listed_[i].name + " at " : "") +
-               Join(asked[i], ",") + " " + obstacle;
+    missing +=
+        Format("; {}{} {}", listed ? Format("{} at ", listed_[i].name) : "",
+               Join(asked[i], ","), obstacle);
   }
   if (!MayFound()) {
     if (!asked.empty() || record.phase == Record::Phase::kEmpty) {
-      return Wait("no running member of the cluster was found" + missing);
+      return Wait(
+          Format("no running member of the cluster was found{}", missing));
     }
     if (listening) return Wait("");
     return done_(DataLossError(record.damage)
@@ -245,7 +249,7 @@ void Applicant::TryToFound(const std::vector<Urls>& asked,
   }
   if (!missing.empty()) {
     last_nonces_.clear();
-    return Wait("a first start needs every listed peer" + missing);
+    return Wait(Format("a first start needs every listed peer{}", missing));
   }
   const bool stable = std::exchange(last_nonces_, nonces) == nonces;
   const bool called = std::ranges::any_of(callers_, [&](const Urls& caller) {
@@ -349,10 +353,11 @@ void Applicant::ApplyTo(const Leader& leader) {
     if (MayFound() && !HasListed(leader.members) &&
         ShareUrl(member.peer_urls, own_urls_) && !member.name.empty() &&
         member.name != context_->options.name) {
-      return Wait("the cluster at " + Join(leader.urls, ",") +
-                  " knows this peer URL as member " + Printable(member.name) +
-                  "; to take its place, set --initial-cluster-state=existing; "
-                  "otherwise remove it from that cluster, or use another URL");
+      return Wait(
+          Format("the cluster at {} knows this peer URL as member {}; to take "
+                 "its place, set --initial-cluster-state=existing; otherwise "
+                 "remove it from that cluster, or use another URL",
+                 Join(leader.urls, ","), Printable(member.name)));
     }
   }
   // Stored peers rule out a founding, so first ask if the leader would agree.
@@ -413,8 +418,8 @@ void Applicant::Answered(const Leader& leader, bool binding,
     record.nonce = context_->NewNonce();  // the record is an old copy
   } else {
     context_->Count(Step::kRefused, reply.status().message());
-    return Wait("the leader has not admitted this member: " +
-                reply.status().message());
+    return Wait(Format("the leader has not admitted this member: {}",
+                       reply.status().message()));
   }
   if (const Status saved = context_->record.Save(record); !saved.ok()) {
     return done_(saved);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 
 namespace strata::node::rejoin {
 namespace {
@@ -163,7 +164,8 @@ void Monitor::AskForReplacement(const Status& damage) {
   if (peers.empty()) peers = record.peers;
   const auto refused = [this](const Status& why) {
     context_->Count(Step::kRefused, why.message());
-    context_->LogWait("this damaged member keeps running: " + why.message());
+    context_->LogWait(
+        Format("this damaged member keeps running: {}", why.message()));
     CheckAfter(1);
   };
   const auto answered = strand_.Bind([=, this](const auto& reply) {
@@ -191,7 +193,8 @@ void Monitor::Agreed(const Status& damage, const Application& application,
   record.own_urls = application.peer_urls;
   record.peers = peers;
   if (const Status saved = context_->record.Save(record); !saved.ok()) {
-    context_->LogWait("this damaged member keeps running: " + saved.message());
+    context_->LogWait(
+        Format("this damaged member keeps running: {}", saved.message()));
     return CheckAfter(1);
   }
   context_->deps.logger->Warn(

@@ -5,6 +5,7 @@
 #include <system_error>
 #include <vector>
 
+#include "base/format.h"
 #include "node/common/layout.h"
 #include "node/directory/data_dir.h"
 #include "wal/wal.h"
@@ -68,9 +69,9 @@ StatusOr<Contents> Inspect(Env* env, const NodeOptions& options,
                            const std::string& last_wal_dir) {
   const DataPaths paths(options);
   if (env->Exists(paths.shared)) {
-    return FailedPreconditionError(
-        options.data_dir +
-        " belongs to a store with a replication plug-in, not to a member");
+    return FailedPreconditionError(Format(
+        "{} belongs to a store with a replication plug-in, not to a member",
+        options.data_dir));
   }
   ASSIGN_OR_RETURN(const auto log_files, ListIfPresent(env, paths.wal));
   ASSIGN_OR_RETURN(const auto data_files, ListIfPresent(env, paths.snap));
@@ -78,15 +79,15 @@ StatusOr<Contents> Inspect(Env* env, const NodeOptions& options,
   for (const std::string& other :
        {JoinPath(paths.member, layout::kWal), last_wal_dir}) {
     if (other.empty() || !Wal::Exists(env, other)) continue;
-    return FailedPreconditionError("there is no log in " + paths.wal +
-                                   ", but one in " + other +
-                                   "; correct --wal-dir");
+    return FailedPreconditionError(
+        Format("there is no log in {}, but one in {}; correct --wal-dir",
+               paths.wal, other));
   }
   if (!log_files.empty() && !options.wal_dir.empty() &&
       options.wal_dir != last_wal_dir) {
-    return FailedPreconditionError("--wal-dir " + options.wal_dir +
-                                   " has no log, but contains " + log_files[0] +
-                                   "; choose an empty directory");
+    return FailedPreconditionError(Format(
+        "--wal-dir {} has no log, but contains {}; choose an empty directory",
+        options.wal_dir, log_files[0]));
   }
   return log_files.empty() && data_files.empty() ? Contents::kNothing
                                                  : Contents::kRemains;

@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/etcd_errors.h"
+#include "base/format.h"
 #include "node/cluster/rejoin/fields.h"
 
 namespace strata::node::rejoin {
@@ -36,7 +37,7 @@ void ApplicationFields(Visitor& field, T* application) {
 }
 
 Status Malformed(const std::string& what, const std::string& text) {
-  return InvalidArgumentError("invalid " + what + ": " + Printable(text));
+  return InvalidArgumentError(Format("invalid {}: {}", what, Printable(text)));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "node/cluster/rejoin/fields.h"
 #include "node/common/layout.h"
 
@@ -59,8 +60,8 @@ Status RecordFile::Load(Logger* logger) {
   reader("phase", &phase);
   RecordFields(reader, &record);
   if (!reader.ok() || phase > static_cast<uint64_t>(Record::Phase::kStarted)) {
-    return FailedPreconditionError(
-        path_ + " was written by a newer release; start with that release");
+    return FailedPreconditionError(Format(
+        "{} was written by a newer release; start with that release", path_));
   }
   record.phase = static_cast<Record::Phase>(phase);
   record_ = std::move(record);
@@ -90,10 +91,10 @@ StatusOr<Orders> ReadOrders(Env* env, const std::string& data_dir) {
   OrdersFields(reader, &orders);
   if (*text == WithChecksum(json) && reader.ok()) return orders;
   return FailedPreconditionError(
-      path +
-      " is damaged, so it is unknown whether --force-new-cluster or "
-      "--recover-from has acted before; "
-      "start without them, or delete the file to let them act again");
+      Format("{} is damaged, so it is unknown whether --force-new-cluster or "
+             "--recover-from has acted before; start without them, or delete "
+             "the file to let them act again",
+             path));
 }
 
 Status WriteOrders(Env* env, const std::string& data_dir,

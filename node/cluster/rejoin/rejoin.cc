@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/shortage.h"
 #include "node/cluster/rejoin/admissions.h"
 #include "node/cluster/rejoin/applicant.h"
@@ -82,8 +83,8 @@ void Rejoin::Execute(const Start& start, Contents contents,
                      const StartPlan& plan, const Prepared& done) {
   if (plan.cause == Cause::kNamedIsDamaged) {
     return done(plan.status.WithMessage(
-        plan.status.message() + "; name another, or delete " +
-        context_.record.path() + " to use its data anyway"));
+        Format("{}; name another, or delete {} to use its data anyway",
+               plan.status.message(), context_.record.path())));
   }
   if (plan.action == Action::kRefuse) return done(plan.status);
   if (!plan.status.ok()) context_.deps.logger->Warn(plan.status.message());
@@ -122,7 +123,7 @@ Status Rejoin::GiveUpId(const Start& start, Contents contents, Cause cause) {
     RETURN_IF_ERROR(MarkSuperseded(start.former));
   if (contents == Contents::kLog) return MarkDamaged(start.failure);
   return MarkDamaged(DataLossError(
-      "the log in " + DataPaths(context_.options).wal + " is missing"));
+      Format("the log in {} is missing", DataPaths(context_.options).wal)));
 }
 
 void Rejoin::FindId(const Start& start, Contents contents,

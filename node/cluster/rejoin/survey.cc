@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "node/cluster/rejoin/recovery_call.h"
 
 namespace strata::node::rejoin {
@@ -106,18 +107,17 @@ bool ShareUrl(const Urls& a, const Urls& b) {
 }
 
 StatusOr<Leader> FindLeader(const Answers& answers) {
-  StatusOr<Leader> leader =
-      UnavailableError(std::string("no reachable member knows a leader; the "
-                                   "other members need a quorum. ") +
-                       kLostQuorumAdvice);
+  StatusOr<Leader> leader = UnavailableError(Format(
+      "no reachable member knows a leader; the other members need a quorum. {}",
+      kLostQuorumAdvice));
   ClusterId cluster;
   for (const StatusOr<PeerState>& answer : answers) {
     if (!Is(answer, PeerState::Condition::kRunning)) continue;
     if (cluster != ClusterId() && cluster != answer->cluster) {
-      return UnavailableError("the peers belong to different clusters, " +
-                              HexId(cluster.value()) + " and " +
-                              HexId(answer->cluster.value()) +
-                              "; check --initial-cluster");
+      return UnavailableError(
+          Format("the peers belong to different clusters, {} and {}; check "
+                 "--initial-cluster",
+                 HexId(cluster.value()), HexId(answer->cluster.value())));
     }
     cluster = answer->cluster;
     const auto named = std::ranges::find(answer->members, answer->leader,

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "base/format.h"
+
 namespace strata::node {
 namespace {
 
@@ -81,10 +83,10 @@ Status CallBudget::CheckSize(uint64_t bytes) const {
         max, applied_ ? budget.overdraft_ceiling() : budget.CeilingFor(bytes));
   }
   if (bytes <= max) return Status::Ok();
-  return ResourceExhaustedError(
-      "etcdserver: response is too large (it needs more than " +
-      std::to_string(max) + " bytes of memory): request fewer keys at a time" +
-      (max < kMaxResponseBytes ? ", or raise --grpc-memory-bytes" : ""));
+  return ResourceExhaustedError(Format(
+      "etcdserver: response is too large (it needs more than {} bytes of "
+      "memory): request fewer keys at a time{}",
+      max, max < kMaxResponseBytes ? ", or raise --grpc-memory-bytes" : ""));
 }
 
 Status CallBudget::Reserve(uint64_t bytes) {

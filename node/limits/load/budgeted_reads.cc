@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "node/limits/load/diff_reads.h"
 
 namespace strata::node {
@@ -157,9 +158,9 @@ Status AppliedWithoutResponse(const Status& cause) {
                               ? "it does not fit into --grpc-memory-bytes"
                               : cause.message();
   return Status(Code::kUnknown,
-                "etcdserver: the request was applied, but its response cannot "
-                "be returned (" +
-                    why + "); do not send it again");
+                Format("etcdserver: the request was applied, but its response "
+                       "cannot be returned ({}); do not send it again",
+                       why));
 }
 
 }  // namespace strata::node

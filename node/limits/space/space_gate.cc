@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/format.h"
 #include "base/limits.h"
 #include "node/common/errors.h"
 #include "node/limits/space/space_cost.h"
@@ -36,18 +37,19 @@ SpaceGate::SpaceGate(Loop* loop, std::string member,
 
 Status SpaceGate::NoSpaceHere() const {
   return ResourceExhaustedError(
-             "etcdserver: no space left: the disk of member " + member_ +
-             " is full; delete keys and compact, or free other space on the "
-             "disk")
+             Format("etcdserver: no space left: the disk of member {} is full; "
+                    "delete keys and compact, or free other space on the disk",
+                    member_))
       .WithReason(Reason::kDiskFull);
 }
 
 Status SpaceGate::CheckStall() const {
   if (stalls_.load(std::memory_order_relaxed) == 0) return Status::Ok();
   return ResourceExhaustedError(
-             "etcdserver: no space left: the disk of member " + member_ +
-             " is full, and it cannot follow the cluster; use another member, "
-             "and free space on the disk")
+             Format("etcdserver: no space left: the disk of member {} is full, "
+                    "and it cannot follow the cluster; use another member, and "
+                    "free space on the disk",
+                    member_))
       .WithReason(Reason::kDiskFull);
 }
 

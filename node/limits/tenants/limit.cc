@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "node/limits/tenants/fields.h"
 
@@ -39,15 +40,15 @@ Status LimitChange::Check() const {
   const std::string longest = std::to_string(Limits::kMaxNameBytes);
   for (const auto& [prefix, limit] : set.prefixes) {
     if (!prefix.empty() && prefix.size() <= Limits::kMaxNameBytes) continue;
-    return InvalidArgumentError("a prefix must have 1 to " + longest +
-                                " bytes");
+    return InvalidArgumentError(
+        Format("a prefix must have 1 to {} bytes", longest));
   }
   for (const auto& [name, limit] : set.callers) {
     if (IsCallerName(name) && name.size() <= Limits::kMaxNameBytes) continue;
-    return InvalidArgumentError(QuotedShort(name) +
-                                " is not a caller; use user:NAME, cert:NAME, "
-                                "host:ADDRESS or *, in at most " +
-                                longest + " bytes");
+    return InvalidArgumentError(
+        Format("{} is not a caller; use user:NAME, cert:NAME, host:ADDRESS or "
+               "*, in at most {} bytes",
+               QuotedShort(name), longest));
   }
   return Status::Ok();
 }
@@ -63,9 +64,8 @@ StatusOr<Limits> LimitChange::ApplyTo(Limits limits) const {
     return limits;
   }
   return FailedPreconditionError(
-      "a cluster can have " + std::to_string(Limits::kMaxCount) +
-      " limits, in " + std::to_string(Limits::kMaxEncodedBytes >> 10) +
-      " KiB; remove some first");
+      Format("a cluster can have {} limits, in {} KiB; remove some first",
+             Limits::kMaxCount, Limits::kMaxEncodedBytes >> 10));
 }
 
 }  // namespace strata::node

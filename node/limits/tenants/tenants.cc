@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "node/limits/callers/ledger.h"
 #include "node/limits/tenants/stored_limits.h"
 
@@ -30,9 +31,8 @@ void LogLargest(std::vector<PrefixUsage> prefixes, Logger* logger) {
   std::string text;
   for (const PrefixUsage& usage : prefixes) {
     if (!text.empty()) text += ", ";
-    text += Printable(usage.prefix, 128) + " (live " +
-            std::to_string(usage.live_bytes) + ", history " +
-            std::to_string(usage.history_bytes) + ")";
+    text += Format("{} (live {}, history {})", Printable(usage.prefix, 128),
+                   usage.live_bytes, usage.history_bytes);
   }
   logger->Warn(
       "NOSPACE: these prefixes hold the most bytes; compact to drop history, "

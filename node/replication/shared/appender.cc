@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/histogram.h"
 #include "base/limits.h"
 #include "node/common/errors.h"
@@ -118,8 +119,8 @@ void Appender::GiveUp(std::map<uint64_t, Write>::iterator write,
   sent_.erase(write);
   Release(*proposal);
   Bump(&context_->deps.counters->proposals_failed);
-  proposal->reply(
-      UnavailableError("the write may still be applied: " + why.message()));
+  proposal->reply(UnavailableError(
+      Format("the write may still be applied: {}", why.message())));
 }
 
 void Appender::Fail(const Status& why, bool all) {

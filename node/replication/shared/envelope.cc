@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 
 namespace strata::node {
 namespace {
@@ -38,17 +39,16 @@ StatusOr<Envelope> DecodeEnvelope(const Replication::Entry& entry,
                                   LogIndex expected,
                                   std::string_view* payload) {
   if (entry.index != expected.value()) {
-    return DataLossError("the plug-in returned entry " +
-                         std::to_string(entry.index) + " in place of " +
-                         SharedEntryName(expected));
+    return DataLossError(Format("the plug-in returned entry {} in place of {}",
+                                entry.index, SharedEntryName(expected)));
   }
   std::string_view bytes = entry.bytes;
   if (bytes.size() < kFixedBytes ||
       LoadLittle32(bytes.data()) !=
           crc32c::Value(bytes.substr(kChecksumBytes))) {
-    return DataLossError(SharedEntryName(expected) +
-                         " is damaged, or was not written by Strata: checksum "
-                         "mismatch");
+    return DataLossError(
+        Format("{} is damaged, or was not written by Strata: checksum mismatch",
+               SharedEntryName(expected)));
   }
   const char* const fixed = bytes.data() + kChecksumBytes;
   Envelope header = {.kind = static_cast<Envelope::Kind>(fixed[1]),
@@ -61,8 +61,8 @@ StatusOr<Envelope> DecodeEnvelope(const Replication::Entry& entry,
       header.kind > Envelope::Kind::kSnapshotStored ||
       !ConsumeVarint64(&bytes, &header.sequence) ||
       !ConsumeVarint64(&bytes, &lease) || !ConsumeVarint64(&bytes, &basis)) {
-    return UnimplementedError(SharedEntryName(expected) +
-                              " has an unknown format; upgrade Strata");
+    return UnimplementedError(Format("{} has an unknown format; upgrade Strata",
+                                     SharedEntryName(expected)));
   }
   header.lease = LeaseId(static_cast<int64_t>(lease));
   header.basis = LogIndex(basis);
@@ -72,7 +72,7 @@ StatusOr<Envelope> DecodeEnvelope(const Replication::Entry& entry,
 }
 
 std::string SharedEntryName(LogIndex index) {
-  return "entry " + std::to_string(index.value()) + " of the replication log";
+  return Format("entry {} of the replication log", index);
 }
 
 }  // namespace strata::node

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/format.h"
 #include "engine/backends/btree_backend.h"
 #include "node/replication/incoming_database.h"
 #include "node/stats/node_stats.h"
@@ -42,9 +43,10 @@ StatusOr<uint64_t> Download(Replication* log, const NodeDeps& world,
   RETURN_IF_ERROR(written);
   RETURN_IF_ERROR(index.status());
   if (checksum.Finish() != tail) {
-    return DataLossError("the replication log's snapshot at entry " +
-                         std::to_string(*index) +
-                         " is damaged: checksum mismatch");
+    return DataLossError(
+        Format("the replication log's snapshot at entry {} is damaged: "
+               "checksum mismatch",
+               *index));
   }
   RETURN_IF_ERROR(file->Finish());
   return *index;
@@ -74,12 +76,10 @@ StatusOr<LogState> FetchDatabase(Replication* log, const NodeDeps& world,
   StatusOr<LogState> state = StateOfFile(world, path);
   if (!state.ok() || state->index().value() != index) {
     RETURN_IF_ERROR(world.env->Remove(path));
-    return DataLossError("the replication log's snapshot at entry " +
-                         std::to_string(index) + " is invalid: " +
-                         (state.ok()
-                              ? "it has the state after entry " +
-                                    std::to_string(state->index().value())
-                              : state.status().message()));
+    return DataLossError(Format(
+        "the replication log's snapshot at entry {} is invalid: {}", index,
+        state.ok() ? Format("it has the state after entry {}", state->index())
+                   : state.status().message()));
   }
   RETURN_IF_ERROR(world.env->Rename(
       path, raft::IncomingDatabasePath(snap_directory, state->index())));

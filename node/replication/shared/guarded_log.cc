@@ -8,6 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/format.h"
+
 namespace strata::node {
 namespace {
 
@@ -29,7 +31,7 @@ auto Catching(const Call& call) -> decltype(call()) {
   try {
     return call();
   } catch (const std::exception& exception) {
-    return UnavailableError(std::string("exception: ") + exception.what());
+    return UnavailableError(Format("exception: {}", exception.what()));
   } catch (...) {
     return UnavailableError("exception of an unknown type");
   }
@@ -46,14 +48,15 @@ auto GuardedLog::Guard(std::string_view method, Code expected, const Call& call)
   --calls_;
   const Status& status = StatusOfCall(result);
   if (status.ok()) return result;
-  const std::string name = "the replication log's " + std::string(method);
+  const std::string name = Format("the replication log's {}", method);
   if (const char* const setting = exceeded_) {
-    return UnavailableError(name + " did not return within " + setting);
+    return UnavailableError(
+        Format("{} did not return within {}", name, setting));
   }
   const Code code = status.code();
   return Status(
       code == expected || NeedsOperator(code) ? code : Code::kUnavailable,
-      name + " failed: " + status.message());
+      Format("{} failed: {}", name, status.message()));
 }
 
 Status GuardedLog::Append(std::span<const std::string_view> entries) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "node/directory/data_dir.h"
 #include "node/replication/shared/fetch_snapshot.h"
 #include "snapshot/snap_file.h"
@@ -188,9 +189,10 @@ Status LogFollower::Apply(ReadEntry* read) {
   const SharedDeps& deps = context_->deps;
   const LogIndex index = read->entry.index;
   const auto halted = [index] {
-    return DataLossError("the local database is damaged, so " +
-                         SharedEntryName(index) +
-                         " cannot be applied; open an empty directory");
+    return DataLossError(
+        Format("the local database is damaged, so {} cannot be applied; open "
+               "an empty directory",
+               SharedEntryName(index)));
   };
   const bool hold = MayHold(*read);
   RETURN_IF_ERROR(Release(hold ? kMaxHeldEntries - 1 : 0));
@@ -228,9 +230,10 @@ Status LogFollower::Apply(ReadEntry* read) {
     context_->on_applied(read->header);
   }
   if (verdict == Verdict::kStale) {
-    result = UnavailableError(SharedEntryName(index) +
-                              " was not applied: it repeats an entry, or was "
-                              "committed after a later one of its instance");
+    result = UnavailableError(
+        Format("{} was not applied: it repeats an entry, or was committed "
+               "after a later one of its instance",
+               SharedEntryName(index)));
     context_->logger->Warn("skipped an entry", {{"error", result.status()}});
   }
   if (reply != nullptr) reply(std::move(result));
@@ -266,9 +269,10 @@ void LogFollower::OnFetched(const StatusOr<LogState>& fetched) {
   const LogIndex index = context_->state.index();
   if (fetched.status().code() == Code::kNotFound ||
       (fetched.ok() && fetched->index() == index && vouched_for_ == index)) {
-    return Failed(DataLossError(SharedEntryName(index + 1) +
-                                " was trimmed, and no snapshot covers it"),
-                  kFetchPause);
+    return Failed(
+        DataLossError(Format("{} was trimmed, and no snapshot covers it",
+                             SharedEntryName(index + 1))),
+        kFetchPause);
   }
   if (!fetched.ok()) {
     const bool outage = fetched.status().code() == Code::kUnavailable;

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "engine/meta.h"
 #include "engine/store/lease_table.h"
 
@@ -41,8 +42,8 @@ template <size_t kCount>
 StatusOr<std::array<uint64_t, kCount>> DecodeNumbers(std::string_view key,
                                                      std::string_view bytes) {
   if (bytes.size() != kCount * kNumberBytes) {
-    return DataLossError("meta: " + Printable(key) + " has " +
-                         std::to_string(bytes.size()) + " bytes");
+    return DataLossError(
+        Format("meta: {} has {} bytes", Printable(key), bytes.size()));
   }
   std::array<uint64_t, kCount> numbers = {};
   for (size_t i = 0; i < kCount; ++i) {
@@ -64,9 +65,10 @@ StatusOr<LogIndex> RenewedAt(const engine::Store& store, LeaseId lease) {
 
 Status WrongLogError(const std::string& why) {
   return FailedPreconditionError(
-      "the directory is not a copy of this replication log: " + why +
-      ". Check the plug-in's settings; if the log was recreated or restored on "
-      "purpose, open an empty directory");
+      Format("the directory is not a copy of this replication log: {}. Check "
+             "the plug-in's settings; if the log was recreated or restored on "
+             "purpose, open an empty directory",
+             why));
 }
 
 Status RewindingError() {
@@ -114,8 +116,8 @@ StatusOr<LogState> LogState::Load(const TableRows& meta) {
     return NotFoundError("the database is not a copy of a replication log");
   }
   if (applied == state.index_) return state;
-  return WrongLogError("it was changed without the log after entry " +
-                       std::to_string(state.index_.value()));
+  return WrongLogError(
+      Format("it was changed without the log after entry {}", state.index_));
 }
 
 void LogState::Save(const TableRows& meta, engine::Batch* batch) const {
@@ -149,9 +151,9 @@ StatusOr<LogState::Verdict> LogState::Judge(const Envelope& header,
   const bool maybe_forgotten = highest == 0 && forgotten_index_ != LogIndex();
   if (header.continues && header.sequence != highest + 1 && !maybe_forgotten) {
     return DataLossError(
-        SharedEntryName(index_ + 1) +
-        " is out of order: the plug-in lost or moved the entry that was "
-        "appended before it");
+        Format("{} is out of order: the plug-in lost or moved the entry that "
+               "was appended before it",
+               SharedEntryName(index_ + 1)));
   }
   if (header.kind != Envelope::Kind::kExpire) return Verdict::kApply;
   if (!store.leases().Find(header.lease)) return Verdict::kVoid;
@@ -243,8 +245,8 @@ Status LogState::CheckFollows(const LogState& earlier) const {
                             : now->second.highest >= then.highest &&
                                   now->second.index >= then.index;
     if (!has_it) {
-      return WrongLogError("the log's snapshot lacks the directory's entry " +
-                           std::to_string(then.index.value()));
+      return WrongLogError(Format(
+          "the log's snapshot lacks the directory's entry {}", then.index));
     }
   }
   return Status::Ok();

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "base/limits.h"
 #include "node/common/errors.h"
 
@@ -38,9 +39,9 @@ void ReadBarrier::Confirm(LogIndex read_before, LogIndex applied_before,
                           const StatusOr<uint64_t>& last) {
   Status status = last.status();
   if (last.ok() && LogIndex(*last) < applied_before) {
-    status = WrongLogError("the log ends at entry " + std::to_string(*last) +
-                           ", and the directory has entry " +
-                           std::to_string(applied_before.value()));
+    status = WrongLogError(
+        Format("the log ends at entry {}, and the directory has entry {}",
+               *last, applied_before));
     context_->SetTrouble(status);
   } else if (last.ok() && LogIndex(*last) < read_before) {
     status = RewindingError();

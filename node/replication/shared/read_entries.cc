@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/limits.h"
 #include "node/replication/shared/log_state.h"
 #include "node/state/command.h"
@@ -22,7 +23,8 @@ Status VerifyLastApplied(Replication* log, const ReadPlan& plan) {
   RETURN_IF_ERROR(read.status());
   const std::string index = std::to_string(plan.index.value());
   if (read->empty()) {
-    return WrongLogError("the log ends before the directory's entry " + index);
+    return WrongLogError(
+        Format("the log ends before the directory's entry {}", index));
   }
   std::string_view payload;
   ASSIGN_OR_RETURN(const Envelope header,
@@ -30,7 +32,7 @@ Status VerifyLastApplied(Replication* log, const ReadPlan& plan) {
   if (header.writer == plan.writer && header.sequence == plan.sequence) {
     return Status::Ok();
   }
-  return WrongLogError("they differ at entry " + index);
+  return WrongLogError(Format("they differ at entry {}", index));
 }
 
 Status DecodeEntries(const std::vector<Replication::Entry>& read,

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/etcd_errors.h"
+#include "base/format.h"
 #include "base/limits.h"
 #include "base/loop.h"
 #include "base/loop/combining_loop.h"
@@ -92,9 +93,9 @@ class SharedContext {
   Status TimeoutError() const {
     if (!trouble.ok()) return trouble;
     return UnavailableError(
-        "timed out waiting for the replication log, which is slow or far "
-        "ahead of this instance (" +
-        std::string(TimeoutSetting(*deps.options)) + ")");
+        Format("timed out waiting for the replication log, which is slow or "
+               "far ahead of this instance ({})",
+               TimeoutSetting(*deps.options)));
   }
   // What a caller gets for an error of the log. A remote client must not take
   // the log's login or data for its own, and should try another instance. Any

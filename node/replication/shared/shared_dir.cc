@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/random.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/meta.h"
@@ -193,8 +194,9 @@ StatusOr<FirstEntry> SharedDirOpener::BeginLog(const Envelope& header,
   world_.logger->Info("the replication log was empty; beginning a new store");
   ASSIGN_OR_RETURN(first, ReadFirst());
   if (first) return *first;
-  return DataLossError("the plug-in did not return " +
-                       SharedEntryName(LogIndex(1)) + " after appending it");
+  return DataLossError(
+      Format("the plug-in did not return {} after appending it",
+             SharedEntryName(LogIndex(1))));
 }
 
 Status SharedDirOpener::Copy() {
@@ -221,9 +223,10 @@ Status SharedDirOpener::Copy() {
         "failed");
   }
   if (first.header.kind != Envelope::Kind::kBegin) {
-    return DataLossError(SharedEntryName(LogIndex(1)) +
-                         " does not begin a store; the log was emptied while "
-                         "an instance used it. Empty it again");
+    return DataLossError(
+        Format("{} does not begin a store; the log was emptied while an "
+               "instance used it. Empty it again",
+               SharedEntryName(LogIndex(1))));
   }
   RETURN_IF_ERROR(Level::OfClusterVersion(first.payload).status());
   if (dir_.backend == nullptr) RETURN_IF_ERROR(OpenDatabase());
@@ -234,10 +237,10 @@ Status SharedDirOpener::Copy() {
 
 Status SharedDirOpener::RefuseToSeed() const {
   return FailedPreconditionError(
-      options_.data_dir +
-      " holds a standalone store, and the replication log is not empty. Open "
-      "an empty directory to use the log's data, or an empty log to copy this "
-      "store into it");
+      Format("{} holds a standalone store, and the replication log is not "
+             "empty. Open an empty directory to use the log's data, or an "
+             "empty log to copy this store into it",
+             options_.data_dir));
 }
 
 // The member id is the writer, so that a later attempt recognizes the entry.
@@ -321,9 +324,9 @@ Status SharedDirOpener::Describe() {
   ASSIGN_OR_RETURN(dir_.level, Level::OfClusterVersion(version));
   if (options_.level.value_or(dir_.level) != dir_.level) {
     return FailedPreconditionError(
-        "DbOptions::level is " + options_.level->ToString() +
-        ", but the replication log's store has level " + dir_.level.ToString() +
-        "; leave the option unset");
+        Format("DbOptions::level is {}, but the replication log's store has "
+               "level {}; leave the option unset",
+               options_.level->ToString(), dir_.level.ToString()));
   }
   dir_.cluster = ClusterId(state.log_id());
   dir_.applied = dir_.last_index = state.index();

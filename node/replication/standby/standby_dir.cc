@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/format.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
@@ -28,7 +29,7 @@ StatusOr<Revision> StoreRevision(const engine::View& view) {
     engine::ChangeId id = {};
     bool tombstone = false;
     if (!engine::ParseRevisionKey(*value, &id, &tombstone)) {
-      return DataLossError("meta: " + std::string(key) + " is not a revision");
+      return DataLossError(Format("meta: {} is not a revision", key));
     }
     revision = std::max(revision, id.main);
   }
@@ -52,10 +53,10 @@ StatusOr<DatabaseSummary> FetchAndSummarize(EntrySource* source, LogIndex after,
   ASSIGN_OR_RETURN(DatabaseSummary summary,
                    SummarizeDatabase(env, path, logger));
   if (summary.applied > after) return summary;
-  return DataLossError("the fetched database is at entry " +
-                       std::to_string(summary.applied.value()) +
-                       ", but one after entry " +
-                       std::to_string(after.value()) + " was requested");
+  return DataLossError(
+      Format("the fetched database is at entry {}, but one after entry {} was "
+             "requested",
+             summary.applied, after));
 }
 
 StatusOr<Level> StandbyLevel(const NodeOptions& options,
@@ -67,9 +68,10 @@ StatusOr<Level> StandbyLevel(const NodeOptions& options,
   if (options.level.value_or(level) >= level) {
     return options.level.value_or(level);
   }
-  return FailedPreconditionError("--etcd-level " + options.level->ToString() +
-                                 " is lower than the primary's version " +
-                                 cluster_version + "; leave the flag out");
+  return FailedPreconditionError(
+      Format("--etcd-level {} is lower than the primary's version {}; leave "
+             "the flag out",
+             options.level->ToString(), cluster_version));
 }
 
 }  // namespace
@@ -105,7 +107,7 @@ StatusOr<DataDir> OpenStandbyDir(const NodeOptions& options,
                                  const NodeDeps& world) {
   const DataPaths paths(options);
   if (!world.env->Exists(paths.database)) {
-    return NotFoundError(paths.database + " does not exist");
+    return NotFoundError(Format("{} does not exist", paths.database));
   }
   DataDir dir;
   ASSIGN_OR_RETURN(dir.backend, OpenTables(options, world, paths));
@@ -115,7 +117,7 @@ StatusOr<DataDir> OpenStandbyDir(const NodeOptions& options,
   ASSIGN_OR_RETURN(const DatabaseSummary summary, Summarize(*view));
   ASSIGN_OR_RETURN(dir.level, StandbyLevel(options, summary.cluster_version));
   dir.member = MakeMemberId(options.initial_advertise_peer_urls,
-                            "standby " + world.source->history());
+                            Format("standby {}", world.source->history()));
   dir.cluster = MakeClusterId({dir.member});
   dir.applied = dir.last_index = summary.applied;
   dir.hard_state.term = dir.last_term = summary.term;

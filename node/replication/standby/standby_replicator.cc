@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/loop/run_and_wait.h"
 #include "node/common/errors.h"
 #include "node/directory/data_dir.h"
@@ -140,11 +141,10 @@ void StandbyReplicator::ApplySome() {
 bool StandbyReplicator::CheckRevision(Revision expected) {
   const Revision revision = deps_.store->revision();
   if (expected == Revision() || expected == revision) return true;
-  diverged_ = DataLossError(
-      "the standby has diverged: after entry " +
-      std::to_string(deps_.store->applied().value()) + " it is at revision " +
-      std::to_string(revision.value()) + ", but the primary was at " +
-      std::to_string(expected.value()));
+  diverged_ =
+      DataLossError(Format("the standby has diverged: after entry {} it is at "
+                           "revision {}, but the primary was at {}",
+                           deps_.store->applied(), revision, expected));
   return false;
 }
 
@@ -166,8 +166,9 @@ void StandbyReplicator::Fetch(const Status& cause) {
         if (database.ok()) return Install(*database, cause);
         const Status& error = database.status();
         if (error.code() == Code::kNotFound) return Retry(cause, kErrorPause);
-        Retry(error.WithContext(cause.message() + "; cannot skip ahead"),
-              error.code() == Code::kUnavailable ? kErrorPause : kRefetchPause);
+        Retry(
+            error.WithContext(Format("{}; cannot skip ahead", cause.message())),
+            error.code() == Code::kUnavailable ? kErrorPause : kRefetchPause);
       });
 }
 

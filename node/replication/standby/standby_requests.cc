@@ -6,6 +6,7 @@
 #include <string>
 #include <variant>
 
+#include "base/format.h"
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
 #include "node/common/errors.h"
@@ -19,8 +20,8 @@ Status Prepare(const EntrySource::Batch& batch, LogIndex expected,
                raft::Entry* entry, Command* command) {
   if (entry->index != expected) {
     return InternalError(
-        "the source returned entry " + std::to_string(entry->index.value()) +
-        " instead of entry " + std::to_string(expected.value()));
+        Format("the source returned entry {} instead of entry {}", entry->index,
+               expected));
   }
   RETURN_IF_ERROR(DecodeCommand(*entry, command));
   RETURN_IF_ERROR(CheckCommand(*command, entry->index));

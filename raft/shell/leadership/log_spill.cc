@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "raft/log_storage.h"
 
 namespace strata::raft {
@@ -97,9 +98,9 @@ Status LogSpill::Load(LogIndex index) const {
     read.resize(chunk.bytes);
     RETURN_IF_ERROR(file_->ReadAt(chunk.offset, read.size(), read.data()));
     if (crc32c::Value(read) != chunk.crc) {
-      return DataLossError(JoinPath(directory_, kFileName) + " offset " +
-                           std::to_string(chunk.offset) +
-                           ": checksum mismatch");
+      return DataLossError(Format("{} offset {}: checksum mismatch",
+                                  JoinPath(directory_, kFileName),
+                                  chunk.offset));
     }
     bytes = read;
   }

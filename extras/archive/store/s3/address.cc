@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "rpc/net/endpoint.h"
@@ -33,9 +34,10 @@ std::string AwsEndpoint(const std::string& service, const std::string& region) {
 StatusOr<Address> ParseAddress(const std::string& what,
                                const std::string& endpoint) {
   if (endpoint.find_first_of("@?#") != endpoint.npos) {
-    return InvalidArgumentError("invalid " + what +
-                                ": it must not contain credentials or a query; "
-                                "expected https://HOST[:PORT]");
+    return InvalidArgumentError(
+        Format("invalid {}: it must not contain credentials or a query; "
+               "expected https://HOST[:PORT]",
+               what));
   }
   const size_t separator = endpoint.find("://");
   const bool has_scheme = separator != endpoint.npos;
@@ -54,9 +56,9 @@ StatusOr<Address> ParseAddress(const std::string& what,
       address.host.starts_with(':') || address.host.ends_with(':') ||
       !IsLowerCaseOr(address.host, "-_.:[]") ||
       !rpc::ParseEndpoint(address.url, /*tls=*/false).ok()) {
-    return InvalidArgumentError("invalid " + what + " " + Quoted(endpoint) +
-                                ": expected https://HOST[:PORT] or "
-                                "http://HOST[:PORT]");
+    return InvalidArgumentError(Format(
+        "invalid {} {}: expected https://HOST[:PORT] or http://HOST[:PORT]",
+        what, Quoted(endpoint)));
   }
   if (address.host.ends_with(default_port)) {
     address.host.resize(address.host.size() - default_port.size());
@@ -70,8 +72,9 @@ StatusOr<Address> AddressOf(const std::string& bucket, const S3Options& options,
                                 {"AWS_REGION", "AWS_DEFAULT_REGION"});
   if (region.empty()) region = "us-east-1";
   if (!IsLowerCaseOr(Lower(region), "-_")) {
-    return InvalidArgumentError("invalid S3 region " + QuotedShort(region) +
-                                ": expected a name such as eu-west-1");
+    return InvalidArgumentError(
+        Format("invalid S3 region {}: expected a name such as eu-west-1",
+               QuotedShort(region)));
   }
   const std::string custom =
       FirstSet(Trimmed(options.endpoint), variables,
@@ -90,9 +93,9 @@ StatusOr<Address> AddressOf(const std::string& bucket, const S3Options& options,
     return address;
   }
   if (IsIpAddress(address.host) || !IsLowerCaseOr(bucket, "-.")) {
-    return InvalidArgumentError(Quoted(bucket + "." + address.host) +
-                                " is not a host name; use path-style S3 "
-                                "addressing");
+    return InvalidArgumentError(
+        Format("{} is not a host name; use path-style S3 addressing",
+               Quoted(bucket + "." + address.host)));
   }
   address.host.insert(0, bucket + ".");
   address.url.insert(address.url.find("://") + 3, bucket + ".");

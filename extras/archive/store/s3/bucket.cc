@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/format.h"
 #include "extras/archive/store/s3/upload_headers.h"
 
 namespace strata::archive::s3 {
@@ -58,8 +59,8 @@ class Bucket::Receiver : public rpc::FetchHandler {
     if (!too_large_) {
       outcome = status.ok() ? status : UnavailableError(status.message());
     } else if (IsSuccess(response)) {
-      outcome = OutOfRangeError("the response is larger than " +
-                                std::to_string(max_bytes_) + " bytes");
+      outcome = OutOfRangeError(
+          Format("the response is larger than {} bytes", max_bytes_));
     } else {
       outcome = Status::Ok();  // the status code is enough
     }
@@ -115,8 +116,8 @@ Status Bucket::Upload(const std::string& key, std::string_view bytes,
                 // Some web servers return 200 to any request.
                 if (!HeaderOf(response, "etag").empty()) return Status::Ok();
                 return UnavailableError(
-                    parts_.address.url +
-                    " returned no ETag; check that it is an S3 server");
+                    Format("{} returned no ETag; check that it is an S3 server",
+                           parts_.address.url));
               });
 }
 
@@ -147,9 +148,9 @@ StatusOr<ListPage> Bucket::List(const ListQuery& query) {
            });
   if (status.code() == Code::kNotFound) {
     return FailedPreconditionError(
-        parts_.address.url +
-        " took the bucket's name for a key; the S3 endpoint must not include "
-        "the bucket");
+        Format("{} took the bucket's name for a key; the S3 endpoint must not "
+               "include the bucket",
+               parts_.address.url));
   }
   RETURN_IF_ERROR(status);
   return page;
@@ -262,8 +263,8 @@ StatusOr<rpc::HttpResponse> Bucket::Transfer(rpc::FetchRequest request,
       fetch->Cancel();
       if (canceled_) return Status(Code::kCanceled, "canceled");
       return UnavailableError(
-          url + ": the transfer is slower than " +
-          std::to_string(parts_.retry.min_bytes_per_second) + " bytes/s");
+          Format("{}: the transfer is slower than {} bytes/s", url,
+                 parts_.retry.min_bytes_per_second));
     }
     changed_.WaitFor(&mutex_, left);
   }

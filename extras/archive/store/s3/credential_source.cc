@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "base/posix/pipes.h"
 #include "base/strings.h"
@@ -58,19 +59,20 @@ class FileSource : public CredentialSource {
   }
 
   std::string origin() const override {
-    return "profile " + Quoted(profile_) + " of " + file_;
+    return Format("profile {} of {}", Quoted(profile_), file_);
   }
 
  private:
   Status Read() REQUIRES(mutex_) {
     const auto text = ReadFileOrPipe(env_, file_, kMaxCredentialsFileBytes);
     if (!text.ok()) {
-      return InvalidArgumentError("cannot read the S3 credentials: " +
-                                  text.status().message());
+      return InvalidArgumentError(Format("cannot read the S3 credentials: {}",
+                                         text.status().message()));
     }
     const auto credentials = ParseCredentials(*text, profile_);
     if (credentials.ok()) current_ = *credentials;
-    return credentials.status().WithContext("S3 credentials file " + file_);
+    return credentials.status().WithContext(
+        Format("S3 credentials file {}", file_));
   }
 
   const std::string file_;
@@ -99,7 +101,8 @@ class RoleSource : public CredentialSource {
       session_ = std::move(*renewed);
     } else if (wall_now >= session_.expires ||
                renewed.status().code() == Code::kCanceled) {
-      return renewed.status().WithContext("no credentials for " + role_.Name());
+      return renewed.status().WithContext(
+          Format("no credentials for {}", role_.Name()));
     } else {
       logger_->Warn(
           "cannot renew the S3 credentials; keeping the previous ones until "
@@ -121,7 +124,7 @@ class RoleSource : public CredentialSource {
   }
 
   std::string origin() const override {
-    return "the session of " + role_.Name();
+    return Format("the session of {}", role_.Name());
   }
   bool needs_tls() const override { return role_.address.tls(); }
 

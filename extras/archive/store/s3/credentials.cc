@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 
@@ -63,7 +64,8 @@ Status ParseSetting(const std::string& line, Credentials* credentials) {
   if (field == nullptr) return Status::Ok();
   const std::string value = Unquoted(line.substr(equals + 1));
   if (!field->empty() && *field != value) {
-    return InvalidArgumentError(name + " is set twice, to different values");
+    return InvalidArgumentError(
+        Format("{} is set twice, to different values", name));
   }
   *field = value;
   return Status::Ok();
@@ -76,14 +78,13 @@ Status CheckCredentials(Credentials credentials,
        {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"}) {
     const std::string* const value = FieldNamed(Lower(name), &credentials);
     if (value->empty() && value != &credentials.session_token) {
-      return InvalidArgumentError(spell(name) + " is missing");
+      return InvalidArgumentError(Format("{} is missing", spell(name)));
     }
     // The other two are sent in headers.
     if (value != &credentials.secret_access_key && !IsVisibleAscii(*value)) {
-      return InvalidArgumentError(
-          spell(name) +
-          " contains a space, or a character that is not "
-          "printable ASCII");
+      return InvalidArgumentError(Format(
+          "{} contains a space, or a character that is not printable ASCII",
+          spell(name)));
     }
   }
   return Status::Ok();
@@ -123,17 +124,17 @@ StatusOr<Credentials> ParseCredentials(std::string_view text,
       profiles.push_back(Unquoted(WithoutWord(name, "profile")));
     } else if (profile == (profiles.empty() ? "default" : profiles.back())) {
       RETURN_IF_ERROR(ParseSetting(line, &credentials)
-                          .WithContext("line " + std::to_string(number)));
+                          .WithContext(Format("line {}", number)));
     }
   }
   if (credentials.access_key_id.empty() && !profiles.empty() &&
       std::ranges::count(profiles, profile) == 0) {
-    return InvalidArgumentError("it has no profile " + Quoted(profile) +
-                                "; set AWS_PROFILE to one of " +
-                                QuotedShort(Join(profiles, ","), 200));
+    return InvalidArgumentError(
+        Format("it has no profile {}; set AWS_PROFILE to one of {}",
+               Quoted(profile), QuotedShort(Join(profiles, ","), 200)));
   }
   RETURN_IF_ERROR(CheckCredentials(credentials, Lower)
-                      .WithContext("profile " + Quoted(profile)));
+                      .WithContext(Format("profile {}", Quoted(profile))));
   return credentials;
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "extras/archive/store/s3/xml.h"
 #include "rpc/http/text.h"
@@ -16,8 +17,8 @@ namespace {
 constexpr std::string_view kColdCode = "InvalidObjectState";
 
 Status InvalidListing(const std::string& why) {
-  return UnavailableError("the server's listing " + why +
-                          "; check that the endpoint is an S3 server");
+  return UnavailableError(Format(
+      "the server's listing {}; check that the endpoint is an S3 server", why));
 }
 
 bool IsOneOf(std::string_view code,
@@ -46,10 +47,10 @@ std::string EncryptionAdvice(const std::string& method) {
 
 std::string ColdAdvice(const rpc::HttpResponse& response) {
   const std::string name = ElementText(response.body, "StorageClass");
-  return "the object is in " +
-         (name.empty() ? "a storage class such as GLACIER or DEEP_ARCHIVE"
-                       : "the storage class " + name) +
-         "; make it readable with `aws s3api restore-object`";
+  return Format(
+      "the object is in {}; make it readable with `aws s3api restore-object`",
+      name.empty() ? "a storage class such as GLACIER or DEEP_ARCHIVE"
+                   : Format("the storage class {}", name));
 }
 
 // The error's code, and what to do about it, if anything.
@@ -75,9 +76,10 @@ std::pair<Code, std::string> Diagnose(const rpc::HttpResponse& response,
   }
   const std::string region = ExpectedRegion(response, code);
   if (!region.empty() && region != context.address.region) {
-    return {Code::kFailedPrecondition, "the bucket is in region " + region +
-                                           ", not " + context.address.region +
-                                           "; set the S3 region or AWS_REGION"};
+    return {Code::kFailedPrecondition,
+            Format("the bucket is in region {}, not {}; set the S3 region or "
+                   "AWS_REGION",
+                   region, context.address.region)};
   }
   if (status / 100 == 3) {
     return {Code::kFailedPrecondition,
@@ -87,24 +89,26 @@ std::pair<Code, std::string> Diagnose(const rpc::HttpResponse& response,
     return {Code::kFailedPrecondition, "create the bucket, or correct the URL"};
   }
   if (code == "RequestTimeTooSkewed") {
-    return {Code::kFailedPrecondition,
-            "this machine's clock says " + rpc::HttpDate(context.wall_now) +
-                " and the server's " + HeaderOf(response, "date") +
-                "; synchronize them"};
+    return {
+        Code::kFailedPrecondition,
+        Format("this machine's clock says {} and the server's {}; synchronize "
+               "them",
+               rpc::HttpDate(context.wall_now), HeaderOf(response, "date"))};
   }
   if (IsOneOf(code, {"InvalidAccessKeyId", "SignatureDoesNotMatch"})) {
     return {Code::kUnauthenticated,
-            "check the access key and its secret in " + origin};
+            Format("check the access key and its secret in {}", origin)};
   }
   if (IsUnknownSession(response)) {
-    return {Code::kUnauthenticated, "renew the session token in " + origin};
+    return {Code::kUnauthenticated,
+            Format("renew the session token in {}", origin)};
   }
   if (status == 401 || status == 403) {
     return {Code::kPermissionDenied,
-            "check that the key in " + origin +
-                " is allowed s3:ListBucket and s3:GetObject, and for "
-                "archiving also s3:PutObject and s3:DeleteObject" +
-                EncryptionAdvice(context.method)};
+            Format("check that the key in {} is allowed s3:ListBucket and "
+                   "s3:GetObject, and for archiving also s3:PutObject and "
+                   "s3:DeleteObject{}",
+                   origin, EncryptionAdvice(context.method))};
   }
   return {Code::kFailedPrecondition,
           code.empty() ? "this is not an S3 response; check the S3 endpoint, "
@@ -187,12 +191,12 @@ Status ExplainFailure(const rpc::HttpResponse& response,
   std::string said = std::to_string(response.status);
   if (!code.empty()) said += " " + code;
   const std::string message = ElementText(response.body, "Message");
-  if (!message.empty()) said += " (" + message + ")";
+  if (!message.empty()) said += Format(" ({})", message);
   const auto [error, advice] = Diagnose(response, code, context);
   return Status(error,
-                context.address.url + " returned " +
-                    WithoutSecrets(said, context.credentials) +
-                    (advice.empty() ? "" : ": " + Printable(advice, 800)),
+                Format("{} returned {}{}", context.address.url,
+                       WithoutSecrets(said, context.credentials),
+                       advice.empty() ? "" : ": " + Printable(advice, 800)),
                 code == kColdCode ? Reason::kColdObject : Reason::kNone);
 }
 

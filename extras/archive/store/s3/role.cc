@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/format.h"
 #include "base/json/json.h"
 #include "base/posix/pipes.h"
 #include "base/strings.h"
@@ -65,8 +66,8 @@ StatusOr<Role> ContainerRole(const std::string& uri,
   const std::string what = "container credentials URI";
   const size_t scheme = uri.find("://");
   if (scheme == uri.npos || !IsVisibleAscii(uri)) {
-    return InvalidArgumentError(
-        "invalid " + what + ": expected http[s]://HOST/PATH, without spaces");
+    return InvalidArgumentError(Format(
+        "invalid {}: expected http[s]://HOST/PATH, without spaces", what));
   }
   Role role = {
       .kind = Role::Kind::kContainer,
@@ -80,9 +81,9 @@ StatusOr<Role> ContainerRole(const std::string& uri,
                    rpc::ParseEndpoint(role.address.url, /*tls=*/false));
   if (!endpoint.tls && !IsLocalAgent(endpoint.host)) {
     return InvalidArgumentError(
-        "AWS_CONTAINER_CREDENTIALS_FULL_URI must use https, because " +
-        Quoted(endpoint.host) +
-        " is neither a loopback address nor the agent of ECS or EKS");
+        Format("AWS_CONTAINER_CREDENTIALS_FULL_URI must use https, because {} "
+               "is neither a loopback address nor the agent of ECS or EKS",
+               Quoted(endpoint.host)));
   }
   return role;
 }
@@ -94,12 +95,12 @@ StatusOr<std::string> ReadToken(const Role& role, Env* env) {
                      ReadFileOrPipe(env, role.token_file, kMaxRoleBytes));
     token = Trimmed(token.substr(token.starts_with("\xef\xbb\xbf") ? 3 : 0));
     if (token.empty())
-      return InvalidArgumentError(role.token_file + " is empty");
+      return InvalidArgumentError(Format("{} is empty", role.token_file));
   }
   if (std::ranges::any_of(token, [](char c) { return c < ' ' || c > '~'; })) {
     return InvalidArgumentError(
-        (role.token_file.empty() ? "the token" : role.token_file) +
-        " must be one line of printable ASCII");
+        Format("{} must be one line of printable ASCII",
+               role.token_file.empty() ? "the token" : role.token_file));
   }
   return token;
 }
@@ -148,9 +149,9 @@ StatusOr<Session> ParseSession(const Role& role, const std::string& body) {
   if (!expires || credentials.access_key_id.empty() ||
       credentials.secret_access_key.empty() ||
       !IsVisibleAscii(credentials.access_key_id + credentials.session_token)) {
-    return UnavailableError(
-        role.address.url +
-        " returned no valid credentials; check that it is the right endpoint");
+    return UnavailableError(Format(
+        "{} returned no valid credentials; check that it is the right endpoint",
+        role.address.url));
   }
   return Session{std::move(credentials), *expires};
 }
@@ -159,26 +160,27 @@ Status ExplainRefusal(const Role& role, const rpc::HttpResponse& response,
                       const std::string& token) {
   const std::string code = ElementText(response.body, "Code");
   const std::string reason =
-      code.empty() ? Trimmed(response.body)
-                   : code + ": " + ElementText(response.body, "Message");
+      code.empty()
+          ? Trimmed(response.body)
+          : Format("{}: {}", code, ElementText(response.body, "Message"));
   const std::string said =
-      role.address.url + " returned " + std::to_string(response.status) + " (" +
-      WithoutSecrets(reason, {.session_token = token}) + ")";
+      Format("{} returned {} ({})", role.address.url, response.status,
+             WithoutSecrets(reason, {.session_token = token}));
   if (IsTransient(response)) return UnavailableError(said);
   return Status(
       Code::kUnauthenticated,
-      said +
-          (role.kind == Role::Kind::kWebIdentity
-               ? ": check that the token in " + role.token_file +
-                     " is current, and that the role's trust policy accepts it"
-               : ": check the authorization token, and that the task or the "
-                 "service account has a role"));
+      said + (role.kind == Role::Kind::kWebIdentity
+                  ? Format(": check that the token in {} is current, and that "
+                           "the role's trust policy accepts it",
+                           role.token_file)
+                  : ": check the authorization token, and that the task or the "
+                    "service account has a role"));
 }
 
 }  // namespace
 
 std::string Role::Name() const {
-  return kind == Kind::kWebIdentity ? "the role " + arn
+  return kind == Kind::kWebIdentity ? Format("the role {}", arn)
                                     : "the container's role";
 }
 

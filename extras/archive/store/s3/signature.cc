@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/format.h"
 #include "base/host/allocation.h"
 #include "base/text.h"
 
@@ -100,8 +101,9 @@ SignedRequest Sign(const UnsignedRequest& request,
                     Sha256Hex(canonical));
   result.headers.emplace_back(
       "Authorization",
-      "AWS4-HMAC-SHA256 Credential=" + credentials.access_key_id + "/" + scope +
-          ", SignedHeaders=" + names + ", Signature=" + ToHex(signature));
+      Format(
+          "AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}",
+          credentials.access_key_id, scope, names, ToHex(signature)));
   return result;
 }
 

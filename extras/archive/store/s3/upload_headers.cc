@@ -9,6 +9,7 @@
 #include "base/base64.h"
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/format.h"
 #include "base/strings.h"
 #include "base/text.h"
 
@@ -21,9 +22,10 @@ StatusOr<Headers> EncryptionHeaders(const S3Options& options) {
   if (kind.empty() && key.empty()) return Headers();
   if (kind.empty()) kind = "aws:kms";
   if (kind != "AES256" && kind != "aws:kms" && kind != "aws:kms:dsse") {
-    return InvalidArgumentError("invalid S3 server-side encryption " +
-                                QuotedShort(Trimmed(options.sse)) +
-                                ": expected AES256, aws:kms or aws:kms:dsse");
+    return InvalidArgumentError(
+        Format("invalid S3 server-side encryption {}: expected AES256, aws:kms "
+               "or aws:kms:dsse",
+               QuotedShort(Trimmed(options.sse))));
   }
   Headers headers = {{"x-amz-server-side-encryption", kind}};
   if (key.empty()) return headers;
@@ -33,8 +35,9 @@ StatusOr<Headers> EncryptionHeaders(const S3Options& options) {
         "aws:kms:dsse, not AES256");
   }
   if (!IsVisibleAscii(key)) {
-    return InvalidArgumentError("invalid KMS key " + QuotedShort(key, 200) +
-                                ": expected an ID, an ARN or alias/NAME");
+    return InvalidArgumentError(
+        Format("invalid KMS key {}: expected an ID, an ARN or alias/NAME",
+               QuotedShort(key, 200)));
   }
   headers["x-amz-server-side-encryption-aws-kms-key-id"] = key;
   return headers;
