@@ -72,9 +72,8 @@ Status CheckPeerReleases(const node::Node& node,
     if (id == node.member_id() || urls.empty()) continue;
     answers[id] = AskRelease(transport->client(), id, urls);
   }
-  const auto deadline = std::chrono::steady_clock::now() + 2 * kFetchTimeout;
   for (auto& [id, answer] : answers) {
-    if (answer.wait_until(deadline) != std::future_status::ready) continue;
+    if (answer.wait_for(kFetchTimeout) != std::future_status::ready) continue;
     const std::string release = answer.get();
     if (!IsTooOld(release)) continue;
     return FailedPreconditionError(Format(
