@@ -18,8 +18,7 @@
 
 namespace strata::engine {
 
-class CacheBudget;  // engine/history/cache_budget.h
-class IndexFile;
+class CacheBudget;      // engine/history/cache_budget.h
 class IndexFileOpener;  // engine/store/index_files.h
 
 // Where the key index is kept, so that a start need not rebuild it.

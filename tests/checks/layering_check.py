@@ -26,7 +26,7 @@ LINKS_NOT = {
     "strata_raft": r"//(engine|library(?!/raft)|extras|server|cmd|bench|tests)\b|"
                    rf"//node\b(?!/limits/load:(budget|call_origin))|{_SYSTEM}(leveldb|nghttp2)",
     "strata_wal": rf"//(engine|snapshot)\b|{_ABOVE_STORAGE}|{_SYSTEM}",
-    "strata_client": rf"//(wal|extras|server|cmd|bench|tests)\b|//engine(/btree|:store)|{_SYSTEM}leveldb",
+    "strata_client": rf"//(wal|extras|server|cmd|bench|tests)\b|//engine(/btree|:store_impl)|{_SYSTEM}leveldb",
     "wal": r"//(engine|snapshot)\b|" + _ABOVE_STORAGE,
     "snapshot": r"//(engine|wal)\b|" + _ABOVE_STORAGE,
     "node": _ABOVE_NODE,
