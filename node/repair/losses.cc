@@ -1,6 +1,7 @@
 #include "node/repair/losses.h"
 
 #include "engine/history/state/kept_state.h"
+#include "engine/key_value.h"
 #include "engine/read/stamps.h"
 #include "engine/store/key_count.h"
 #include "engine/store/lease_table.h"
@@ -106,14 +107,16 @@ Status Losses::ListKeys() {
                                     .uncounted = true}));
     if (page.empty()) return Status::Ok();
     TxnRequest deletes;
-    for (const KeyValue& kv : page) {
+    KeyValue kv;
+    for (const std::string_view bytes : page.kvs) {
+      ASSIGN_OR_RETURN(kv, engine::DecodeKeyValue(bytes));
       ASSIGN_OR_RETURN(const bool lost, ListKey(kv));
       if (lost)
         deletes.success.emplace_back(
             DeleteRangeRequest{.range = {.key = kv.key}});
     }
     progress.done += page.size();
-    from = std::string(page[page.size() - 1].key) + '\0';
+    from = std::string(kv.key) + '\0';
     if (deletes.success.empty()) continue;
     store_->SetStamp(
         {.micros = engine::Stamp::MicrosOf(store_.loop()->WallNow()),
