@@ -6,6 +6,7 @@
 #include <thread>
 #include <vector>
 
+#include "engine/backends/backend_dir.h"
 #include "engine/backends/btree_backend.h"
 #include "node/proto/auth.pb.h"
 #include "snapshot/db_snapshot.h"
