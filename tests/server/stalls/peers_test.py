@@ -67,10 +67,10 @@ class StalledOthers(stalls.Case):
 class PausesAndRestarts(stalls.Case):
     def test_a_deleted_key_ends_a_lock_and_a_leadership(self):
         with server.Server(stalls.STRATAD) as member:
-            for words in ["lock", "name"], ["lock", "name", "--", "sh", "-c", "echo; cat"], ["elect", "name", "me"]:
+            program = ["--", "sh", "-c", "echo held; exec sleep 600"]
+            for words in ["lock", "name"], ["lock", "name", *program], ["elect", "name", "me"]:
                 command = [stalls.STRATACTL, "--endpoints", member.endpoint, *words]
-                with self.subTest(words), subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                                           text=True) as holder:
+                with self.subTest(words), subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as holder:
                     holder.stdout.readline()
                     member.must("compaction", str(member.put("other", "")["header"]["revision"]))
                     self.assertIsNone(holder.poll())
