@@ -21,12 +21,14 @@ void KeepLeaseAliveAtOnce(Db* db, LeaseId id, Answered<int64_t> done) {
   done(db->KeepLeaseAlive(id));
 }
 
+// A transaction's function may take a lock.
 void TxnAtOnce(Db* db, const TxnRequest& request, Duration timeout,
                Answered<TxnResult> done) {
   if (auto* const passes = dynamic_cast<AtOnce*>(db)) {
     return passes->TxnAtOnce(request, timeout, std::move(done));
   }
   if (auto* const client = dynamic_cast<Client*>(db)) {
+    const OutsideTransaction deliberate;
     return client->Txn(request, std::move(done), {.timeout = timeout});
   }
   if (const auto* const by = dynamic_cast<api::Authorship*>(db)) {
@@ -37,7 +39,6 @@ void TxnAtOnce(Db* db, const TxnRequest& request, Duration timeout,
                        done(std::move(result));
                      });
   }
-  // A transaction's function may take a lock.
   StatusOr<TxnResult> result = [&] {
     const OutsideTransaction deliberate;
     return db->Txn(request);
