@@ -138,7 +138,7 @@ TEST(StoreRecordsTest, StaysWithinOnePage) {
 
 TEST(AppendWindowTest, TrustsOnlyKnownFileSystems) {
   const int in_tmpfs = memfd_create("log", MFD_CLOEXEC);
-  const int in_procfs = open("/proc/self/maps", O_RDONLY | O_CLOEXEC);
+  const int in_procfs = open("/proc/version", O_RDONLY | O_CLOEXEC);
   EXPECT_TRUE(OverwritesInPlace(in_tmpfs));
   EXPECT_FALSE(OverwritesInPlace(in_procfs));
   EXPECT_FALSE(OverwritesInPlace(-1));
