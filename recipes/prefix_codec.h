@@ -6,7 +6,6 @@
 
 #include "base/status.h"
 #include "engine/requests.h"
-#include "engine/watch/watch_hub.h"
 
 namespace strata {
 
