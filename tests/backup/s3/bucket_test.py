@@ -101,9 +101,8 @@ class BucketTest(unittest.TestCase):
                                                          Policy=json.dumps(policy))["Credentials"]
         key = {"AWS_ACCESS_KEY_ID": session["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": session["SecretAccessKey"],
                "AWS_SESSION_TOKEN": session["SessionToken"]}
-        denied = self.start("kms", **key)
-        cluster.wait("the advice", lambda: "may require --archive-s3-sse" in denied.log(), 60, denied.log_tail)
-        denied.kill()
+        with self.assertRaisesRegex(server.ServerError, "nothing would be backed up.*may require --archive-s3-sse"):
+            self.start("kms", **key)
         member = self.start("kms", "--archive-s3-sse-kms-key-id=" + KMS_KEY, **key)
         self.check_restore(member)
         member.stop()
