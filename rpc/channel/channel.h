@@ -16,7 +16,7 @@
 // A client of the cluster's API that sends and receives encoded messages;
 // rpc/api is the server side. It balances calls round-robin over the connected
 // endpoints, queues them while there is none, and retries them where that is
-// safe. Its users interpret the messages: the store's client (strata_client.h),
+// safe. Its users interpret the messages: the store's client (strata/client.h),
 // the command line and the proxies.
 //
 //   auto channel = client::Channel::New({.endpoints = {"http://db1:2379"}});
