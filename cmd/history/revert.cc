@@ -78,9 +78,9 @@ Status PrintRevertPlan(const RevertResult& plan,
   if (count > kNamedRevisionsMax)
     out << " and " << count - kNamedRevisionsMax << " more";
   out << ":\n";
-  RETURN_IF_ERROR(PrintChanges(plan.changes, plan.locks,
-                               arguments.patch ? &arguments.values : nullptr,
-                               screen));
+  RETURN_IF_ERROR(UndoPrinter(&out).List(
+      plan.changes, plan.locks, arguments.patch ? &arguments.values : nullptr,
+      PaletteFor(screen, "auto")));
   PrintPartial(plan, out);
   return Status::Ok();
 }
@@ -254,11 +254,11 @@ class RevertRun {
       if (options_.dry_run || !WritesKey(change) ||
           change.outcome == UndoOutcome::kWritten)
         continue;
-      out << NotWrittenLine(NameText(change.key),
-                            change.outcome == UndoOutcome::kNone
-                                ? "the revert has stopped"
-                                : "it, or an object that may refer to it, has "
-                                  "changed since the plan was made");
+      UndoPrinter(&out).NotWritten(
+          change.key, change.outcome == UndoOutcome::kNone
+                          ? "the revert has stopped"
+                          : "it, or an object that may refer to it, has "
+                            "changed since the plan was made");
     }
     if (first_ != Revision() && first_ != done.revision) {
       // Other clients' writes may be between these revisions, so a revert of

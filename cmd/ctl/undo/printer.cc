@@ -8,33 +8,13 @@
 #include "base/bytes.h"
 #include "base/format.h"
 #include "base/json/writer.h"
-#include "cmd/ctl/command.h"
 #include "cmd/ctl/output/text.h"
-#include "cmd/history/undo_arguments.h"
 #include "cmd/history/undo_printer.h"
 
 namespace strata::ctl::undo {
 namespace {
 
 constexpr uint64_t kListedKeys = 100;  // of each action
-
-struct ActionWords {
-  const char* column = "";
-  const char* count = "";
-};
-
-constexpr std::array<ActionWords, kActions> kActionWords = {{
-    {"create", "to create"},
-    {"change", "to change"},
-    {"delete", "to delete"},
-    {"keep  ", "new and kept"},
-    {"skip  ", "skipped because the lease is gone"},
-    {"skip  ", "skipped because the deadline has passed"},
-    {"skip  ", "skipped because the past is unknown"},
-    {"skip  ", "skipped as a lock or an election"},
-    {"leave ", "left for you to decide"},
-    {"skip  ", "left to controllers"},
-}};
 
 size_t IndexOf(Action action) { return static_cast<size_t>(action); }
 
@@ -70,120 +50,80 @@ FateWords WordsOf(const Change& change, Fate fate) {
   }
 }
 
-std::string KeyText(const Change& change) {
-  return Printable(change.key, SIZE_MAX);
-}
-
 std::optional<std::string_view> NewValue(const Change& change) {
   if (!strata::undo::IsPut(change.action)) return std::nullopt;
   return change.value;
 }
 
+// Why a version cannot come back, which only a plan in a file records.
+std::string NoteOf(const Change& change) {
+  std::string note;
+  if (change.action == Action::kLeaseGone)
+    note = Format(" (lease {} is gone)", LeaseText(change.lease));
+  if (change.action == Action::kExpired) note = " (it has expired)";
+  if (IsLeftDifferent(change)) note += "; the current value stays";
+  return note;
+}
+
+// Feeds a plan's file to history::UndoPrinter.
 class TextPrinter : public Printer {
  public:
-  TextPrinter(std::ostream* out, std::string program, std::string connection,
-              bool all_keys)
-      : out_(*out),
-        program_(std::move(program)),
-        connection_(std::move(connection)),
-        all_keys_(all_keys) {}
+  TextPrinter(std::ostream* out, history::UndoStyle style)
+      : out_(out), text_(out, std::move(style)) {}
 
-  Status Show(const Plan& plan, const Counts& counts,
+  Status Show(const Plan& plan, const Counts& /*counts*/,
               const Patches& patches) override {
     const PlanHeader& header = plan.header();
-    if (!header.time.empty()) {
-      out_ << "The state at " << header.time << " is revision " << header.target
-           << "\n";
+    const history::UndoSubject subject = {.from = Revision(header.revision),
+                                          .to = Revision(header.target),
+                                          .by_time = !header.time.empty(),
+                                          .time = header.time,
+                                          .selection = header.arguments,
+                                          .origin = header.origin,
+                                          .by = header.by,
+                                          .resumes = plan.started()};
+    text_.BeginPlan(subject);
+    for (ChangeReader reader = plan.Remaining(); !reader.done();) {
+      ASSIGN_OR_RETURN(const Change change, reader.Next());
+      if (IsSecondWrite(change)) continue;
+      if (!text_.Add(strata::undo::Listed(change), NoteOf(change))) continue;
+      if (patches.current == nullptr || !IsWrite(change.action)) continue;
+      ASSIGN_OR_RETURN(const auto current, patches.current(change));
+      RETURN_IF_ERROR(history::PrintPatch(
+          current, NewValue(change), patches.values, patches.palette, out_));
     }
-    out_ << (plan.started() ? "Resuming the undo of " : "Undo of ")
-         << header.arguments << " from revision " << header.revision
-         << " to revision " << header.target
-         << (header.origin.empty() ? "" : Format(" ({})", header.origin))
-         << ":\n";
-    RETURN_IF_ERROR(ListKeys(plan, patches));
-    std::string summary;
-    for (size_t i = 0; i < kActions; ++i) {
-      if (!IsWrite(static_cast<Action>(i)) && counts.by_action[i] == 0)
-        continue;
-      summary += Format("{}{} {}", i == 0 ? "" : ", ", counts.by_action[i],
-                        kActionWords[i].count);
-    }
-    out_ << summary << "\n" << history::SignatureText(header.by);
-    if (!header.time.empty() && header.target == 1 &&
-        counts.by_action[static_cast<size_t>(Action::kDelete)] > 0) {
-      out_ << history::kEmptyPastWarning;
-    }
-    out_ << std::flush;
+    text_.Summarize();
+    text_.EndPlan(subject);
     return Status::Ok();
   }
 
-  void NotAtomic(const std::string& why) override {
-    out_ << "This undo is not atomic, because " << why << ".\n" << std::flush;
-  }
+  void NotAtomic(const std::string& why) override { text_.NotAtomic(why); }
 
   void NotWritten(const Change& change, Fate fate) override {
     if (fate == Fate::kPending && IsWrite(change.action)) return;
-    out_ << history::NotWrittenLine(KeyText(change), WordsOf(change, fate).text)
-         << std::flush;
+    text_.NotWritten(change.key, WordsOf(change, fate).text);
   }
 
   void Finish(const Plan& plan, bool kept, const Status& status) override {
+    const PlanHeader& header = plan.header();
     const Checkpoint& done = plan.checkpoint();
     if (plan.started() && done.written == 0) {
       // Until the plan is finished, a write may lack only its response.
-      if (plan.finished()) out_ << "Nothing was written.\n";
+      if (plan.finished()) text_.NothingWritten();
+    } else if (plan.started() && header.only_deleted) {
+      // An undo of the same selection would also take back all later edits.
+      text_.Restored(done.written, std::nullopt);
     } else if (plan.started()) {
-      out_ << history::RestoredText(done.written);
-      // Without that option, the undo would also take back all later edits.
-      if (plan.header().only_deleted) {
-        out_ << "\n";
-        return;
-      }
-      out_ << " To reverse this: " << program_ << " undo "
-           << plan.header().arguments << " --to " << done.undo_revision
-           << connection_ << "\n";
-    } else if (kept && (status.ok() || plan.header().ranges.empty())) {
-      out_ << "Nothing was written. To apply this plan: " << program_
-           << " undo --resume " << ShellWord(plan.path()) << connection_
-           << "\n";
+      text_.Restored(done.written, Revision(done.undo_revision),
+                     header.arguments);
+    } else if (kept && (status.ok() || header.ranges.empty())) {
+      text_.Saved(plan.path());
     }
   }
 
  private:
-  Status ListKeys(const Plan& plan, const Patches& patches) {
-    std::array<uint64_t, kActions> seen = {};
-    uint64_t unlisted = 0;
-    for (ChangeReader reader = plan.Remaining(); !reader.done();) {
-      ASSIGN_OR_RETURN(const Change change, reader.Next());
-      if (IsSecondWrite(change)) continue;
-      const size_t action = IndexOf(change.action);
-      if (++seen[action] > kListedKeys && !all_keys_) {
-        ++unlisted;
-        continue;
-      }
-      out_ << history::ChangeText(kActionWords[action].column, KeyText(change),
-                                  change.action, change.value);
-      if (change.action == Action::kLeaseGone) {
-        out_ << " (lease " << LeaseText(change.lease) << " is gone)";
-      }
-      if (change.action == Action::kExpired) out_ << " (it has expired)";
-      if (IsLeftDifferent(change)) out_ << "; the current value stays";
-      out_ << "\n";
-      if (patches.current == nullptr || !IsWrite(change.action)) continue;
-      ASSIGN_OR_RETURN(const auto current, patches.current(change));
-      RETURN_IF_ERROR(history::PrintPatch(
-          current, NewValue(change), patches.values, patches.palette, &out_));
-    }
-    if (unlisted > 0) {
-      out_ << "  and " << unlisted << " more, which --dry-run lists\n";
-    }
-    return Status::Ok();
-  }
-
-  std::ostream& out_;
-  const std::string program_;
-  const std::string connection_;
-  const bool all_keys_;
+  std::ostream* const out_;
+  history::UndoPrinter text_;
 };
 
 class JsonPrinter : public Printer {
@@ -252,7 +192,7 @@ class JsonPrinter : public Printer {
     json.Begin('{');
     json.Name(name).Add(word);
     json.Name("key").Add(EncodeBase64(change.key));
-    json.Name("text").Add(KeyText(change));
+    json.Name("text").Add(Printable(change.key, SIZE_MAX));
     if (change.action == Action::kUnknown) json.Name("gap").Add(change.value);
     if (strata::undo::HasReason(change.action)) {
       const auto advice = history::Advice::Of(change.value);
@@ -286,8 +226,11 @@ StatusOr<Counts> CountChanges(const Plan& plan) {
 
 std::unique_ptr<Printer> Printer::Text(std::ostream* out, std::string program,
                                        std::string connection, bool all_keys) {
-  return std::make_unique<TextPrinter>(out, std::move(program),
-                                       std::move(connection), all_keys);
+  history::UndoStyle style = {.detailed = true,
+                              .program = std::move(program),
+                              .connection = std::move(connection)};
+  if (!all_keys) style.listed_keys = kListedKeys;
+  return std::make_unique<TextPrinter>(out, std::move(style));
 }
 
 std::unique_ptr<Printer> Printer::Json(std::ostream* out) {

@@ -49,13 +49,17 @@ std::optional<std::string> TakeLeadingWord(const Context& context,
 
 Status PrintUndoPlan(const Context& context, const UndoArguments& arguments,
                      const UndoResult& plan) {
-  std::ostream& out = *context.out;
-  out << "Undo from revision " << plan.from << " to revision " << plan.to
-      << ":\n";
-  RETURN_IF_ERROR(history::PrintChanges(
-      plan.changes, plan.locks, arguments.patch ? &arguments.values : nullptr,
-      ScreenOf(context)));
-  out << history::SignatureText(arguments.by);
+  const history::UndoSubject subject = {
+      .from = plan.from,
+      .to = plan.to,
+      .by_time = arguments.to.time.has_value(),
+      .by = arguments.by};
+  history::UndoPrinter printer(context.out);
+  printer.BeginPlan(subject);
+  RETURN_IF_ERROR(printer.List(plan.changes, plan.locks,
+                               arguments.patch ? &arguments.values : nullptr,
+                               history::PaletteFor(ScreenOf(context), "auto")));
+  printer.EndPlan(subject);
   const auto is_object = [](const UndoChange& change) {
     const auto& value = change.after ? change.after : change.before;
     return value &&
@@ -67,31 +71,22 @@ Status PrintUndoPlan(const Context& context, const UndoArguments& arguments,
            "the cluster, and in one revision, so restart each API server "
            "afterwards; `stratactl undo` restores only their intent\n";
   }
-  if (arguments.to.time && plan.to == Revision(1) &&
-      std::ranges::any_of(plan.changes, WritesKey)) {
-    out << history::kEmptyPastWarning;
-  }
-  if (!plan.atomic) out << "This undo is not atomic.\n";
-  out.flush();
+  if (!plan.atomic) printer.NotAtomic();
   return Status::Ok();
 }
 
-void PrintUndoOutcome(std::ostream& out, const UndoResult& done) {
+void PrintUndoOutcome(std::ostream* out, const UndoResult& done) {
+  history::UndoPrinter printer(out);
   for (const UndoChange& change : done.changes) {
-    if (change.outcome <= UndoOutcome::kWritten) continue;
-    out << history::NotWrittenLine(history::NameText(change.key),
-                                   UndoOutcomeName(change.outcome));
+    if (change.outcome > UndoOutcome::kWritten)
+      printer.NotWritten(change.key, UndoOutcomeName(change.outcome));
   }
   if (!done.conflicts.empty()) {
-    out << "Nothing was written, because "
-        << history::NameText(done.conflicts.front())
-        << " has changed since the plan was made.\n";
+    printer.NothingWritten(done.conflicts.front());
   } else if (done.written == 0 && !done.complete) {
-    out << "Nothing was written.\n";
+    printer.NothingWritten();
   }
-  if (done.written == 0) return;
-  out << history::RestoredText(done.written)
-      << " To reverse this, undo with --to " << done.from << "\n";
+  if (done.written > 0) printer.Restored(done.written, done.from);
 }
 
 Json UndoJson(const UndoResult& done, bool values) {
@@ -159,7 +154,7 @@ line::Outcome UndoKeys(const Context& context, const UndoArguments& arguments) {
   } else {
     if (options.dry_run || arguments.yes)
       RETURN_IF_ERROR(PrintUndoPlan(context, arguments, *done));
-    PrintUndoOutcome(*context.out, *done);
+    PrintUndoOutcome(context.out, *done);
   }
   if (done->changes.empty() && done->locks.empty() &&
       history::HasNoKey(*store, keys)) {
