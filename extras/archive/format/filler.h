@@ -13,11 +13,11 @@
 // even if the encoding of marks does.
 namespace strata::archive {
 
-// Each of these releases leaves a timeline in which it finds the other's form.
-// The values are stored.
+// A timeline may have both forms, even of one entry in segments that overlap,
+// so EntryChecksums takes them as equal. The values are stored.
 enum class FillerForm : uint8_t {
-  kShort = 7,  // 1.0.0
-  kLong = 8,   // 1.1.0, and timelines that a later release begins
+  kShort = 7,  // only read; 1.4.0 still writes it where 1.0.0 has begun
+  kLong = 8,
 };
 
 struct Filler {

@@ -1,10 +1,12 @@
 #include "extras/archive/format/segment.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/wire.h"
+#include "extras/archive/format/filler.h"
 
 namespace strata::archive {
 namespace {
@@ -16,7 +18,7 @@ constexpr uint32_t kEntriesField = 3;
 constexpr uint32_t kHashesField = 4;
 constexpr uint32_t kEpochField = 5;
 constexpr uint32_t kUncertaintiesField = 6;
-constexpr uint32_t kFillerFormField = 7;
+// Stored segments may have a field 7, so the next new field is 8.
 
 // Takes the entry at `index` off the front. `time` is that of the one before.
 bool ConsumeEntry(std::string_view* in, LogIndex index, int64_t time,
@@ -82,19 +84,6 @@ bool DecodeHashes(std::string_view in, std::vector<HashCheckpoint>* hashes) {
   return true;
 }
 
-std::optional<FillerForm> FillerFormOf(
-    uint64_t recorded, const std::vector<ArchivedEntry>& entries) {
-  for (const FillerForm form : {FillerForm::kShort, FillerForm::kLong}) {
-    if (recorded == static_cast<uint64_t>(form)) return form;
-  }
-  for (auto each = entries.rbegin(); each != entries.rend(); ++each) {
-    if (const auto filler = Filler::Decode(each->entry.data)) {
-      return filler->form;
-    }
-  }
-  return std::nullopt;
-}
-
 }  // namespace
 
 uint32_t EntryChecksum(LogIndex index, Term term, raft::EntryType type,
@@ -126,11 +115,6 @@ void SegmentBuilder::Add(LogIndex index, Term term, raft::EntryType type,
                          std::string_view data, Revision revision, int64_t time,
                          int64_t uncertainty) {
   CHECK(empty() || index == last_.index + 1);
-  std::string converted;
-  if (const auto filler = Filler::Decode(data); filler && filler_form_) {
-    converted = Filler{filler->nonce, *filler_form_}.Encode();
-    data = converted;
-  }
   const int64_t earliest = time > uncertainty ? time - uncertainty : 0;
   time = std::max(time, last_.time);
   if (time - earliest > kTimeTolerance) {
@@ -173,10 +157,6 @@ std::string SegmentBuilder::Encode() const {
   wire::AppendUint(&content, kPreviousField, previous_);
   wire::AppendUint(&content, kFingerprintField, fingerprint_.checksum);
   wire::AppendUint(&content, kEpochField, fingerprint_.epoch);
-  if (filler_form_) {
-    wire::AppendUint(&content, kFillerFormField,
-                     static_cast<uint64_t>(*filler_form_));
-  }
   wire::AppendBytes(&content, kUncertaintiesField, uncertainties_);
   wire::AppendBytes(&content, kHashesField, hashes);
   wire::AppendBytes(&content, kEntriesField, entries_);
@@ -189,7 +169,6 @@ StatusOr<Segment> DecodeSegment(const SegmentName& name,
   std::string_view entries;
   std::string_view hashes;
   std::string_view uncertainties;
-  uint64_t filler_form = 0;
   wire::Reader reader(content);
   for (wire::Field field; reader.Next(&field);) {
     if (field.number == kPreviousField) {
@@ -202,14 +181,12 @@ StatusOr<Segment> DecodeSegment(const SegmentName& name,
     if (field.number == kUncertaintiesField) uncertainties = field.bytes;
     if (field.number == kEntriesField) entries = field.bytes;
     if (field.number == kHashesField) hashes = field.bytes;
-    if (field.number == kFillerFormField) filler_form = field.varint;
   }
   if (!reader.ok() || !DecodeEntries(name, entries, &segment.entries) ||
       !DecodeUncertainties(uncertainties, &segment.entries) ||
       !DecodeHashes(hashes, &segment.hashes)) {
     return DataLossError("is damaged: it is not the segment that it names");
   }
-  segment.filler_form = FillerFormOf(filler_form, segment.entries);
   return segment;
 }
 

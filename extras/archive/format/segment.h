@@ -1,14 +1,12 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/status.h"
 #include "base/types.h"
-#include "extras/archive/format/filler.h"
 #include "extras/archive/format/names.h"
 #include "extras/archive/format/records.h"
 #include "raft/types.h"
@@ -64,8 +62,6 @@ struct Segment {
   Fingerprint fingerprint = {};  // of the last entry
   std::vector<ArchivedEntry> entries = {};
   std::vector<HashCheckpoint> hashes = {};
-  // As its writer has recorded it, or else that of its last filler.
-  std::optional<FillerForm> filler_form = std::nullopt;
 };
 
 // Encodes a segment into one growing buffer. A value; used by one thread.
@@ -88,8 +84,6 @@ class SegmentBuilder {
   void set_fingerprint(const Fingerprint& fingerprint) {
     fingerprint_ = fingerprint;
   }
-  // Records the form, and converts the fillers that are added from now on.
-  void set_filler_form(FillerForm form) { filler_form_ = form; }
 
   bool empty() const { return count_ == 0; }
   bool full() const { return entries_.size() >= kSegmentBytes; }
@@ -102,7 +96,6 @@ class SegmentBuilder {
  private:
   uint32_t previous_;
   Fingerprint fingerprint_;
-  std::optional<FillerForm> filler_form_;
   uint64_t count_ = 0;
   std::string entries_;
   std::string uncertainties_;

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 
@@ -62,6 +63,13 @@ class FillerTest : public testing::TestWithParam<FillerForm>,
     segment.Add(last.index, Term(1), raft::EntryType::kNormal, filler.Encode(),
                 last.revision, last.time + 1);
     RETURN_IF_ERROR(reader.PutSegment(id, segment).status());
+    return ReadAll();
+  }
+
+  // Reads the timeline as a restore does.
+  Status ReadAll() {
+    const TimelineId id = Timelines()[0].id();
+    const Position last = Timelines()[0].End();
     Cursor cursor(&reader, {.timeline = id, .after = {.index = LogIndex(2)}});
     while (cursor.position().index < last.index) {
       RETURN_IF_ERROR(cursor.Next().status());
@@ -74,18 +82,23 @@ class FillerTest : public testing::TestWithParam<FillerForm>,
   SimMember& newer_ = Add();
 };
 
-TEST_P(FillerTest, ANewerReleaseContinuesInTheFormOfTheTimeline) {
-  Run(5, /*fillers=*/false);
+TEST_P(FillerTest, ATimelineOfEitherFormContinuesInTheLongOne) {
+  Pass(10s);
   older_.Stop();
+  const size_t by_older = log.size();
   newer_.leads = true;
-  Run(40, /*fillers=*/false);  // more segments than a search reads
+  Run(10, /*fillers=*/true);
+  Pass(10s);
   newer_.Stop();
   newer_.Start();
   Run(10, /*fillers=*/true);
   Pass(10s);
   ASSERT_EQ(Timelines().size(), 1u);
   EXPECT_EQ(Timelines()[0].End().index, LogIndex(log.size()));
-  EXPECT_TRUE(IsPartOf(Timelines()[0], older_log_));
+  SimLog mixed = log;
+  std::copy_n(older_log_.begin(), by_older, mixed.begin());
+  EXPECT_TRUE(IsPartOf(Timelines()[0], mixed));
+  EXPECT_EQ(ReadAll(), Status::Ok());
 }
 
 TEST_P(FillerTest, OverlapsMayDifferInTheFormButNotInTheNonce) {

@@ -57,7 +57,6 @@ class History {
   // Entries up to this one come from the write-ahead log.
   LogIndex opened() const { return backlog_->opened().position.index; }
   LogIndex CompleteAfter() const { return backlog_->CompleteAfter(); }
-  bool has_fillers() const { return source_->SharesLog(); }
   // As Backlog::Read, but with hashes in place of passwords in clear text.
   void Read(LogIndex from, const EntryVisitor& visit);
   std::optional<EntryDigest> Digest(LogIndex index);

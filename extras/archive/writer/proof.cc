@@ -14,10 +14,6 @@ constexpr char kDivergedAdvice[] =
     ", so this member archives nothing; compare the members with `stratactl "
     "endpoint hashkv`, and replace the one that has diverged";
 
-// Bounds the downloads of FindFillerForm. A server of 1.0.0 archives a filler
-// every two seconds.
-constexpr int kMaxSegmentsForFillerForm = 16;
-
 // The result has no entries if no intact segment has the one at `index`.
 StatusOr<Segment> ReadSegmentWith(const Archive& archive, TimelineId timeline,
                                   LogIndex index) {
@@ -199,25 +195,6 @@ StatusOr<Revision> ArchivedRevision(const Archive& archive,
   if (IsBadObject(entry.status())) return Revision();
   RETURN_IF_ERROR(entry.status());
   return entry->value_or(ArchivedDigest()).revision;
-}
-
-StatusOr<FillerForm> FindFillerForm(const Archive& archive,
-                                    const TimelineEnd& end) {
-  LogIndex index = end.segment ? end.segment->last.index : LogIndex();
-  for (int i = 0; i < kMaxSegmentsForFillerForm && index > LogIndex(); ++i) {
-    const StatusOr<Segment> segment =
-        ReadSegmentWith(archive, end.segment->timeline, index);
-    // An object that this member cannot read must not stop its uploads.
-    if (IsBadObject(segment.status()) ||
-        segment.status().code() == Code::kPermissionDenied) {
-      break;
-    }
-    RETURN_IF_ERROR(segment.status());
-    if (segment->filler_form) return *segment->filler_form;
-    if (segment->entries.empty()) break;
-    index = segment->entries.front().entry.index - 1;
-  }
-  return FillerForm::kLong;
 }
 
 }  // namespace strata::archive

@@ -55,9 +55,4 @@ StatusOr<Verdict> ProveToJoin(const Archive& archive, TimelineId id,
 StatusOr<Revision> ArchivedRevision(const Archive& archive,
                                     const TimelineEnd& end, LogIndex index);
 
-// The form that the timeline's latest writer has used. It may be of an earlier
-// release, whose proofs accept no other.
-StatusOr<FillerForm> FindFillerForm(const Archive& archive,
-                                    const TimelineEnd& end);
-
 }  // namespace strata::archive

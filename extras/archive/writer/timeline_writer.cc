@@ -76,7 +76,6 @@ StatusOr<Verdict> TimelineWriter::Refresh(bool thorough) {
                    Prove(*archive_, end, top, proven_, history_));
   if (verdict != Verdict::kOwn) return verdict;
   other_writer_ = other_writer_ || EndOf(end.segment) > known;
-  if (replaced || EndOf(end.segment) > known) filler_form_.reset();
   end_ = end;
   proven_ = std::max(proven_, top);
   return verdict;
@@ -98,9 +97,6 @@ std::optional<JumpName> TimelineWriter::JumpTo(const LocalEntry& next) const {
 Status TimelineWriter::Append(const std::vector<HashCheckpoint>& hashes,
                               LogIndex hashes_at, int64_t wall_now,
                               Appended* appended) {
-  if (history_->has_fillers() && !filler_form_) {
-    ASSIGN_OR_RETURN(filler_form_, FindFillerForm(*archive_, end_));
-  }
   const LogIndex next = EndIndex() + 1;
   LogIndex first = history_->last() + 1;
   std::optional<SegmentBuilder> segment;
@@ -114,7 +110,6 @@ Status TimelineWriter::Append(const std::vector<HashCheckpoint>& hashes,
       jump = JumpTo(entry);
       latest = jump ? jump->to : end_.position().time;
       segment.emplace(follows ? end_.segment->checksum : 0, latest);
-      if (filler_form_) segment->set_filler_form(*filler_form_);
     } else if (entry.commit.clock_step != 0 ||
                latest - std::max<int64_t>(at.time, 0) > kMaxRaisedNanos) {
       return false;  // the next segment begins with a jump

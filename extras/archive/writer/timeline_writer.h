@@ -77,8 +77,6 @@ class TimelineWriter {
   const LogIndex floor_;
   TimelineEnd end_;
   LogIndex proven_;
-  // On a shared log: that of end_, once Append has needed it.
-  std::optional<FillerForm> filler_form_;
   bool other_writer_ = false;
   bool head_is_behind_ = false;
 };
