@@ -14,11 +14,13 @@
 // must agree on these IDs; see library/db/README.md.
 namespace strata::api {
 
-// The claim on all keys, which is the only one that 1.1.0 knows.
+// The claim on all keys. A program's own subclass of Db may change the keys, so
+// no other claim is sure to protect its transactions, or to hold them back.
 inline constexpr LeaseId kGlobalClaim(0x7374'7261'0000'0000);
-// While this exists, the global claim is meant only for 1.1.0.
+// While this exists, the holder of the global claim has claimed its exact keys
+// too, so only the transactions of such a subclass wait for the global claim.
 inline constexpr LeaseId kGlobalClaimWaiver(0x7374'7262'0000'0000);
-// Unless these exist, there is no other claim, or none on a prefix.
+// Unless these exist, there is no claim, or none on a prefix.
 inline constexpr LeaseId kClaimsFlag(0x7374'7262'0000'0001);
 inline constexpr LeaseId kPrefixClaimsFlag(0x7374'7262'0000'0002);
 
@@ -39,8 +41,8 @@ std::vector<LeaseId> ClaimsAgainst(const std::vector<KeyBounds>& writes,
 
 // What the transactions of one Db know about claims.
 struct KnownClaims {
-  // False for a program's own subclass of Db, which may change the keys. Like
-  // 1.1.0, it then neither grants nor accepts the waiver. Constant.
+  // False for a program's own subclass of Db, which may change the keys. It
+  // then neither grants nor accepts the waiver. Constant.
   bool keys_are_exact = false;
   // Until this time, commits need not look for any.
   std::atomic<Time> none_until = Time();

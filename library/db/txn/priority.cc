@@ -51,7 +51,6 @@ std::vector<LeaseId> Priority::PossibleClaims(const Footprint& keys, Time now) {
   KnownClaims& known = queue_->claims();
   if (now < known.none_until.load()) return {};
   if (!FindTurnLease(db_, kClaimsFlag)) {
-    if (FindClaim(kGlobalClaim)) return {kGlobalClaim};
     known.none_until = now + kClaimCheckInterval;
     return {};
   }
@@ -111,7 +110,10 @@ void Priority::RaiseFlags(int64_t ttl_seconds) {
 // A flag that stays costs the commits a few reads, until it expires.
 void Priority::LowerFlags() try {
   const StatusOr<std::vector<LeaseId>> all = db_->ListLeases();
-  if (!all.ok() || std::ranges::any_of(*all, IsClaimOrTicket)) return;
+  const auto needs_flags = [](LeaseId id) {
+    return id == kGlobalClaim || IsClaimOrTicket(id);
+  };
+  if (!all.ok() || std::ranges::any_of(*all, needs_flags)) return;
   for (const LeaseId id : *all) {
     if (id == kClaimsFlag || id == kPrefixClaimsFlag) RevokeTurnLease(db_, id);
   }
@@ -162,7 +164,8 @@ Duration Priority::Claim(const Footprint& keys, Duration patience) {
 
 bool Priority::Widen(int64_t ttl_seconds, Time now) {
   if (!leases_.Has(kGlobalClaim)) {
-    // 1.1.0 already waits for another transaction, which this one must not.
+    // A waived claim already holds back the transactions that this one cannot
+    // reach by its keys.
     if (IsWaived() || now - since_ >= kTurnMax) {
       global_ticket_.Release(now);
       return true;

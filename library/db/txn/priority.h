@@ -21,9 +21,9 @@ namespace strata::api {
 //   idle      -> queued    takes a ticket, behind those with the same claim
 //   queued    -> settling  it is first, has yielded, and grants its claims
 //   settling  -> held      commits that missed the claims have had time to end
-//   held      -> widening  it lost anyway, perhaps to 1.1.0, and queues for
-//                          the global claim
-//   widening  -> settling  it or another transaction of this release has that
+//   held      -> widening  it lost anyway, perhaps because a Db changes the
+//                          keys, and queues for the global claim
+//   widening  -> settling  it has that, or another holder has waived it
 //   any state -> idle      Release, or an error
 //
 // Each wait is bounded: a lease is renewed only by a caller that makes

@@ -19,8 +19,8 @@ namespace {
 using Kind = Transaction::Outcome::Kind;
 using Body = std::function<void(Transaction&)>;
 
-// While this lease exists, the transactions of 1.1.0 wait.
-constexpr LeaseId kPriorityOf110(0x7374'7261'0000'0000);
+// Processes of other releases look this lease up, so its ID must not change.
+constexpr LeaseId kClaimOnAllKeys(0x7374'7261'0000'0000);
 
 // Has a queue of its own, as another process has. Its leases outlast a stall of
 // the test.
@@ -45,6 +45,15 @@ class Process : public MinimalDb {
   Db* ForwardsTo(std::string* /*prefix*/) override { return this; }
 };
 
+// A program's own subclass, which for all that the library knows changes keys.
+class OpaqueProcess : public Process {
+ public:
+  using Process::Process;
+
+ private:
+  Db* ForwardsTo(std::string* /*prefix*/) override { return nullptr; }
+};
+
 class TurnsTest : public ApiTest {
  protected:
   // Lets plain puts of `key` defeat a transaction until `done`.
@@ -59,8 +68,9 @@ class TurnsTest : public ApiTest {
     }
     return txn;
   }
+  template <typename Writer = Process>
   bool Waits(const std::string& key) {
-    Process process(db_);
+    Writer process(db_);
     const auto txn = Transaction::Begin(&process).value();
     txn->Put(key, "0");
     return txn->Commit(Duration()).value().kind == Kind::kWaiting;
@@ -101,16 +111,21 @@ TEST_P(TurnsTest, ManyKeysAreClaimedByTheirPrefix) {
   EXPECT_LT(db_->ListLeases().value().size(), 10u);
 }
 
-TEST_P(TurnsTest, TakesTurnsWithRelease110) {
-  ASSERT_TRUE(db_->GrantLease(60, kPriorityOf110).ok());
-  EXPECT_TRUE(Waits("any"));
-  ASSERT_EQ(db_->RevokeLease(kPriorityOf110), Status::Ok());
-  // To the loser, a commit of that release looks like a plain put.
+TEST_P(TurnsTest, OnlyASubclassWaitsForALosersClaimOnAllKeys) {
   Process ann(db_);
   const auto txn = Starve(&ann, Increment("n"), "n",
-                          [&] { return db_->GetLease(kPriorityOf110).ok(); });
+                          [&] { return db_->GetLease(kClaimOnAllKeys).ok(); });
   EXPECT_TRUE(Waits("n"));
   EXPECT_FALSE(Waits("any"));
+  EXPECT_TRUE(Waits<OpaqueProcess>("any"));
+}
+
+TEST_P(TurnsTest, AllWaitForASubclassThatKeepsLosing) {
+  OpaqueProcess ann(db_);
+  const auto txn = Starve(&ann, Increment("n"), "n",
+                          [&] { return db_->GetLease(kClaimOnAllKeys).ok(); });
+  EXPECT_TRUE(Waits("any"));
+  EXPECT_TRUE(Waits<OpaqueProcess>("any"));
 }
 
 TEST_P(TurnsTest, ReadsSkipWhatTheTransactionHasDeleted) {
