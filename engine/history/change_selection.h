@@ -49,8 +49,8 @@ struct ChangeSelection {
 //
 // Say revision 8 wrote a, x, b and c, and a read of [a, d) has returned a and
 // b. Then after = 7, taken = 2 and sequence = 3. A store resumes by `sequence`,
-// which stays right if a is purged. etcd and Strata 1.2 send none, so there
-// `taken` counts, and `key_hash` shows whether b is still the second.
+// which stays right if a is purged. etcd sends none, so there `taken` counts,
+// and `key_hash` shows whether b is still the second.
 struct ChangePosition {
   friend bool operator==(const ChangePosition&,
                          const ChangePosition&) = default;

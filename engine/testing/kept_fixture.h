@@ -407,7 +407,7 @@ class KeptTest : public ::testing::Test {
         return true;
       });
       ChangePosition position = changes->position();
-      if (random_.OneIn(2)) position.sequence = 0;  // as from an older client
+      if (random_.OneIn(2)) position.sequence = 0;  // as in a token of etcd
       if (random_.OneIn(2)) changes.emplace(range, selection, position);
     } while (status.ok() && !changes->position().done());
     known = known || selection.skip_gaps || (reverse && after == until);

@@ -80,13 +80,6 @@ class RemoteChanges : public api::SelectedChanges {
     return *purged_;
   }
 
-  // Whether a server before 1.3 can answer.
-  bool is_plain() const {
-    const engine::ChangeSelection& selection = rest().selection;
-    return !next_.reverse && !selection.filters() && !selection.keys_only &&
-           !selection.skip_gaps;
-  }
-
   Status ReadPage() {
     purged_.reset();
     const KeyRange keys = rest().keys.range();
@@ -95,7 +88,6 @@ class RemoteChanges : public api::SelectedChanges {
                         {.key = keys.key,
                          .range_end = keys.end,
                          .after = next_.after,
-                         .taken = next_.taken,
                          .until = next_.until,
                          .limit = rest().limit,
                          .reverse = next_.reverse,
@@ -103,18 +95,17 @@ class RemoteChanges : public api::SelectedChanges {
                          .page_token = next_.Token(),
                          .serializable = serializable_},
                         &page_);
-    // In a mixed cluster this may happen at any page. An older server's error
-    // may be about a gap that this read would skip, or never reach.
-    const bool ignored = page.ok()
-                             ? !page->selected
-                             : page.status().reason() == Reason::kCompacted;
-    if (page.status().code() == Code::kUnimplemented ||
-        (ignored && !is_plain()))
-      return FallBack();
+    // In a cluster that has members of etcd, this may happen at any page.
+    if (page.status().code() == Code::kUnimplemented) return FallBack();
     RETURN_IF_ERROR(
         WithGapHint(page.status(), call_, keys, next_.after, serializable_));
-    const engine::ChangePosition last = std::exchange(
-        next_, {page->after, page->until, next_.reverse, page->taken});
+    if (!page->selected) {
+      return UnimplementedError(
+          "the server runs a Strata before 1.3, which cannot select changes; "
+          "upgrade it");
+    }
+    const engine::ChangePosition last =
+        std::exchange(next_, {page->after, page->until, next_.reverse});
     RETURN_IF_ERROR(next_.ResumeAt(page->next_page_token));
     return next_ == last && !next_.done() ? StuckPageError() : Status::Ok();
   }
@@ -124,10 +115,7 @@ class RemoteChanges : public api::SelectedChanges {
     api::ChangeQuery query = rest();
     query.position = next_;
     ASSIGN_OR_RETURN(
-        emulated_,
-        api::EmulateChanges(fallback_.db,
-                            is_plain() ? fallback_.replay : fallback_.native,
-                            query));
+        emulated_, api::EmulateChanges(fallback_.db, fallback_.replay, query));
     next_ = emulated_->rest().position;
     return Status::Ok();
   }

@@ -10,7 +10,7 @@
 #include "strata/changes.h"
 
 // Db's RevisionAt, History and Changes over the network, by the methods of
-// rpc/api/history_call.h. etcd and Strata 1.0 lack those.
+// rpc/api/history_call.h. etcd lacks those.
 namespace strata::client {
 
 StatusOr<Revision> RevisionAt(const ReadCall& call, Timestamp time,
@@ -22,11 +22,10 @@ StatusOr<std::vector<WatchedChange>> KeyHistory(const ReadCall& call,
                                                 const HistoryOptions& options,
                                                 bool serializable);
 
-// Where a member cannot select, the rest is emulated on `db`: with `native`,
-// which calls this again, or with `replay` if the member lacks the method.
+// Where a member lacks the method, as etcd does, the rest is emulated on `db`
+// with `replay`.
 struct ChangesFallback {
   api::WeakDb db;
-  api::PlainChanges native;
   api::PlainChanges replay;
 };
 StatusOr<std::unique_ptr<api::SelectedChanges>> Changes(

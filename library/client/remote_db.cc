@@ -408,14 +408,9 @@ class RemoteDb : public Base {
   }
   ChangeIterator Changes(const ChangesOptions& options) override {
     client::ChangesFallback fallback = {
-        .db = {this, alive_},
-        .native =
-            [this](const ChangesOptions& all) {
-              const api::AcrossPurges checked_by_caller;
-              return Changes(all);
-            },
-        .replay =
-            [this](const ChangesOptions& all) { return Db::Changes(all); }};
+        .db = {this, alive_}, .replay = [this](const ChangesOptions& all) {
+          return Db::Changes(all);
+        }};
     return api::Iterate(client::Changes(Calls(), std::move(fallback), options,
                                         options_.serializable));
   }

@@ -109,9 +109,9 @@ class PastChanges {
   MayHold may_hold_;
   const ChangePosition start_;
   ChangePosition position_;
-  // An older client resumes a read with the number of changes that it has
-  // received of a revision, instead of the ID of the last one. This many of
-  // those changes remain to be skipped.
+  // A position without a `sequence` counts the changes of a revision that the
+  // caller has. It comes from a page that etcd has served, or from a gRPC
+  // client that sends `taken`. This many of those changes remain to be skipped.
   uint64_t to_skip_ = 0;
   ChangeReader recent_;
   // Whether the last scan found changes by the selected author or user, but
