@@ -153,7 +153,7 @@ void Keeper::Count(const Job& job) {
   ProposePurges(job, tally.last_removed());
 }
 
-// An entry for each name, because Strata 1.2 would ignore any further ones.
+// An entry for each name, because a KeepChange has one span of keys.
 void Keeper::ProposePurges(const Job& job, Revision last_removed) {
   const auto reply = [job](const Status& applied) {
     MutexLock lock(&job->mutex);

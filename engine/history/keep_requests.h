@@ -101,8 +101,8 @@ inline StatusOr<std::vector<PurgedName>> NamesOf(const PurgeRequest& request) {
   return names;
 }
 
-// The inverse, which borrows. Strata 1.2 applies the request of one name, and
-// refuses any other as Reason::kEmptyKey.
+// The inverse, which borrows. One name goes into `key`, because only that may
+// be an empty prefix.
 inline PurgeRequest RequestFor(const std::vector<PurgedName>& names) {
   if (names.size() == 1) return {names[0].name, names[0].is_prefix};
   PurgeRequest request;

@@ -35,7 +35,7 @@ StatusOr<Revision> FindOldestRevision(const Db& db, std::string_view key,
                                       Revision newest);
 
 // The version that a key has where its history begins may be much older, but
-// etcd and Strata before 1.3 refuse its revision. If a read at `at` has failed
+// etcd refuses its revision. If a read at `at` has failed
 // so, these repeat it there. Otherwise they return `read`.
 StatusOr<std::optional<Record>> OrOldestVersion(
     StatusOr<std::optional<Record>> read, Db* db, std::string_view key,

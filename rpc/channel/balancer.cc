@@ -18,7 +18,7 @@ constexpr Duration kRepeatAfter = std::chrono::milliseconds(25);
 constexpr Duration kRepeatFor = std::chrono::milliseconds(2500);
 // A call may always log in this many times, and more within kRepeatFor.
 constexpr int kLoginsMin = 3;
-// A member whose queue is full refuses immediately, and so does release 1.1.0.
+// A member whose queue is full refuses immediately.
 constexpr Duration kRatePause = std::chrono::milliseconds(100);
 
 // The call was not applied, and time will help. A lack of memory has another

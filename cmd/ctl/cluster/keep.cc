@@ -48,10 +48,9 @@ void NoteQuotaOfOlderServers(Context& context) {
   const uint64_t all = report->quota_used_bytes + report->kept_bytes;
   if (all < report->quota_bytes / 5 * 4) return;
   *context.err
-      << "Note: etcd and Strata before 1.2 count kept history, and would use "
-      << HumanBytes(all) << " of this quota of "
-      << HumanBytes(report->quota_bytes)
-      << "; before going back to them, raise it, or remove the rules, compact "
+      << "Note: etcd counts kept history, and would use " << HumanBytes(all)
+      << " of this quota of " << HumanBytes(report->quota_bytes)
+      << "; before going back to etcd, raise it, or remove the rules, compact "
          "and erase\n";
 }
 

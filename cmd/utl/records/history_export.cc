@@ -193,8 +193,6 @@ class HistoryExport {
     for (const HistoryGap& gap : gaps_) ends_.push_back(&gap);
     std::ranges::stable_sort(ends_, std::greater(),
                              &HistoryGap::oldest_revision);
-    // Strata 1.3 ignores the other members of this line, so it still imports
-    // the changes.
     ASSIGN_OR_RETURN(const auto rules, RulesOfPrefix(db_, prefix));
     ASSIGN_OR_RETURN(const Revision purged, db_.PurgedRevision());
     out_ << "{\"" << kHistoryMark << "\":1,\"rules\":" << RuleListJson(rules)

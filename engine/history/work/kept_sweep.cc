@@ -52,8 +52,7 @@ class EndedVersions {
 // Returns the sweeps (the jobs that remove unreadable rows) that run together:
 // usually one, but all purges of one request. Those have the same revision and
 // are in key order, so they can share their passes over the table. The stored
-// position has the last one's ID, so Strata 1.2, which runs them singly, would
-// safely start over with the first.
+// position has the last one's ID.
 std::span<const keep::Sweep> KeptStep::NextSweeps() const {
   const auto last = std::ranges::adjacent_find(
       plan_.sweeps, [this](const auto& one, const auto& next) {

@@ -162,10 +162,9 @@ export class Usage {
   async loadClients() {
     if (!cluster.view || this.refused || performance.now() - this.askedAt < CLIENTS_PERIOD_MS) return;
     this.askedAt = performance.now();
-    const listed = (report) => report.callers ? report : Promise.reject(new Error('the member runs an older Strata'));
     const results = await Promise.all(cluster.view.members.map(({id, silent}) => silent ?
         {member: id, error: new Error('the member is unreachable')} :
-        api.get(`clients?member=${id}`).then(listed)
+        api.get(`clients?member=${id}`)
             .then((report) => ({member: id, ...report}), (error) => ({member: id, error}))));
     this.refused = results.find(({error}) => error?.status === 403)?.error;
     if (this.refused) return update(this.clients, [refusal(this.refused, 'the clients')]);

@@ -197,7 +197,7 @@ class Applier {
 
   // Marks the puts whose values were purged after the plan was made. That costs
   // a call for each key once the store has compacted. So it is skipped if the
-  // store has never had a purge, or cannot tell, as etcd and Strata 1.2 cannot.
+  // store has never had a purge, or cannot tell, as etcd cannot.
   Status CheckPurges(Batch batch) {
     const StatusOr<Revision> purged = db_.PurgedRevision();
     if (!purged.ok() || *purged == Revision()) return Status::Ok();

@@ -286,8 +286,8 @@ class RevisionReader {
 
   Status FindPurges() {
     const StatusOr<Revision> purged = db_.PurgedRevision();
-    // Strata 1.2 can purge, but cannot report whether it has. Assume that it
-    // has purged after every revision.
+    // etcd and a program's own Db cannot report whether they have purged.
+    // Assume that they have, after every revision.
     if (purged.status().code() != Code::kUnimplemented)
       RETURN_IF_ERROR(purged.status());
     purged_ = purged.ok() ? *purged : Revision(INT64_MAX);

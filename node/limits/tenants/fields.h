@@ -1,8 +1,6 @@
 #pragma once
 
-#include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "base/wire_fields.h"
@@ -37,14 +35,6 @@ void Fields(auto& io, node::Limits& m) {
 }
 
 void Fields(auto& io, node::LimitChange& m) {
-  // If the change names one caller or one prefix, fields 1 and 2 repeat that
-  // name for the audit log of an older server. The decoder discards them.
-  const node::Limits& named = m.set == node::Limits() ? m.remove : m.set;
-  std::optional<std::string_view> caller, prefix;
-  if (named.callers.size() == 1) caller = named.callers.begin()->first;
-  if (named.prefixes.size() == 1) prefix = named.prefixes.begin()->first;
-  io(1, "caller", caller, kNoKey);
-  io(2, "prefix", prefix, kKey);
   io(3, "remove_all", m.remove_all, kAlways);
   io(4, "remove", m.remove);
   io(5, "set", m.set);

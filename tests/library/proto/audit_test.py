@@ -40,7 +40,7 @@ NOT_ADMINISTRATION = NEVER_REFUSED | set("""
 SECRETS = {"password", "hashedPassword", "value"}
 # The server ignores these fields of a request.
 NO_ARGUMENTS = set("""
-    LimitChange.caller LimitChange.prefix Base.timeline Base.revision
+    Base.timeline Base.revision
     Erasure.step Erasure.written_bytes Erasure.blocked Erasure.result
     """.split())
 # With these, a request is valid enough to reach its access check.

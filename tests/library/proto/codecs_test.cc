@@ -202,7 +202,7 @@ TEST_F(ProtoCodecsTest, Limits) {
                                .remove = {.prefixes = {{"q", {}}}},
                                .set = limits},
              "LimitChange", R"(
-    caller: "*" prefix: "p" remove_all: true remove { prefixes { prefix: "q" } }
+    remove_all: true remove { prefixes { prefix: "q" } }
     set { prefixes { prefix: "p" report_only: true max_bytes: 3 max_keys: 4 }
           callers { caller: "*" report_only: true requests_per_second: 5
                     written_bytes_per_second: 6 watchers: 7 leases: 8
