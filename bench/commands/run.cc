@@ -75,8 +75,8 @@ class RunCommand {
         .Add("rows", &suite_.rows,
              Format("For the workload embedded: rows of its table, or the "
                     "groups {}. For history: shapes and reads",
-                    Join(SuiteRows::Groups(), ", ")))
-        ->words = SuiteRows::Groups();
+                    Join(SuiteRows::Groups(EmbeddedSuiteTable()), ", ")))
+        ->words = SuiteRows::Groups(EmbeddedSuiteTable());
     AddDataFlags(&command->flags, "embedded and history", &data_,
                  &data_fields_);
     flags_.AddTo(&command->flags);
@@ -105,9 +105,10 @@ class RunCommand {
     }
     const bool has_data = command_->flags.Given("data");
     if (has_data && !command_->flags.Given("rows")) suite_.rows = {"all"};
-    RETURN_IF_ERROR((has_data ? ValidateRecordsRows(suite_.rows)
-                              : SuiteRows::Validate(suite_.rows))
-                        .WithContext("--rows"));
+    RETURN_IF_ERROR(
+        (has_data ? ValidateRecordsRows(suite_.rows)
+                  : SuiteRows::Validate(EmbeddedSuiteTable(), suite_.rows))
+            .WithContext("--rows"));
     ASSIGN_OR_RETURN(Report report,
                      has_data ? MeasureData(context) : Measure(context));
     AddWinners("", &report);

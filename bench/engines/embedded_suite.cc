@@ -32,6 +32,8 @@ constexpr uint32_t kLoadedVersion = 0;
 constexpr uint32_t kSteadyVersion = 2;  // after two passes
 constexpr uint32_t kFirstPacedVersion = 3;
 
+constexpr uint64_t kQueueSteps = 25;  // between two compactions
+
 // A part of the keys, or of a million. Only the main store grows beyond that.
 uint64_t KeysOver(const WorkloadSpec& spec, uint64_t divisor) {
   return std::max<uint64_t>(std::min<uint64_t>(spec.keys, 1'000'000) / divisor,
@@ -43,9 +45,13 @@ uint64_t SuitePoolBytes(const WorkloadSpec& spec) {
   return std::clamp<uint64_t>(2 * used, 1 << 20, 64 << 20);
 }
 
-// Works on one store at a time. It is closed between the Measure methods.
+}  // namespace
+
+// Works on one store at a time, which is closed between the stages.
 class EmbeddedSuite {
  public:
+  static SuiteTable Table();
+
   EmbeddedSuite(std::string engine, StoreOptions options,
                 const WorkloadSpec& spec, const SuiteOptions& suite,
                 uint64_t seed, Monitor* monitor)
@@ -60,24 +66,16 @@ class EmbeddedSuite {
         seed_(seed),
         monitor_(monitor),
         options_(std::move(options)),
-        rows_(suite.rows),
+        rows_(Table(), suite.rows),
         runner_(monitor) {}
 
   StatusOr<Measurement> Run() {
-    // First, because it forks, and an engine's threads can outlive its store.
-    RETURN_IF_ERROR(MeasureLowMemory());
-    RETURN_IF_ERROR(MeasureCreate());
-    RETURN_IF_ERROR(MeasureSinglePuts());
-    RETURN_IF_ERROR(MeasureMainStore());
-    RETURN_IF_ERROR(MeasureShape("long-keys", {.keys = KeysOver(spec_, 5),
-                                               .key_bytes = 100,
-                                               .value_bytes = spec_.value_bytes,
-                                               .pod_names = true}));
-    RETURN_IF_ERROR(MeasureShape("1kb", KilobyteShape()));
-    RETURN_IF_ERROR(
-        MeasureShape("10kb", {KeysOver(spec_, 50), spec_.key_bytes, 10'000}));
-    RETURN_IF_ERROR(MeasureHistory());
-    RETURN_IF_ERROR(MeasureQueue());
+    for (const SuiteStage stage : rows_.Stages()) {
+      stage_ = stage;
+      RETURN_IF_ERROR(RunSteps(SuiteStep::kFill, SuiteStep::kClosed));
+      RETURN_IF_ERROR(RunWarmSteps());
+      RETURN_IF_ERROR(RunSteps(SuiteStep::kCold, SuiteStep::kCold));
+    }
     Measurement result{.target = engine_,
                        .workload = spec_.name,
                        .metrics = rows_.Metrics(runner_),
@@ -88,6 +86,32 @@ class EmbeddedSuite {
 
  private:
   using Work = std::function<Status()>;
+  // Short names for the table.
+  using S = EmbeddedSuite;
+  using enum SuiteStage;
+  using enum SuiteStep;
+
+  static const SuiteRow kRows[];
+
+  Status RunSteps(SuiteStep first, SuiteStep last) {
+    for (const SuiteRow* row : rows_.ToRun(stage_, first, last)) {
+      RETURN_IF_ERROR((this->*row->measure)(row->name));
+    }
+    return Status::Ok();
+  }
+
+  Status RunWarmSteps() {
+    constexpr SuiteStep kFirst = SuiteStep::kWarm, kLast = SuiteStep::kWarmLast;
+    if (rows_.ToRun(stage_, kFirst, kLast).empty()) return Status::Ok();
+    const Work run = [&] { return RunSteps(kFirst, kLast); };
+    if (stage_ == SuiteStage::kWithWriter) return WithWriter(run);
+    const Work warm_up_and_run = [&] {
+      RETURN_IF_ERROR(WarmUp());
+      return run();
+    };
+    return stage_ == SuiteStage::kHistory ? WithHistoryReader(warm_up_and_run)
+                                          : WithReader(warm_up_and_run);
+  }
 
   DataShape ShapeOf(uint64_t keys) const {
     return {keys, spec_.key_bytes, spec_.value_bytes};
@@ -95,7 +119,25 @@ class EmbeddedSuite {
   DataShape KilobyteShape() const {
     return {KeysOver(spec_, 2), spec_.key_bytes, 1000};
   }
-  SuiteReads Reads(std::optional<uint32_t> version = kLoadedVersion) const {
+  DataShape ShapeOfLoad() const {
+    switch (stage_) {
+      case SuiteStage::kLongKeys:
+        return {.keys = KeysOver(spec_, 5),
+                .key_bytes = 100,
+                .value_bytes = spec_.value_bytes,
+                .pod_names = true};
+      case SuiteStage::k1kb:
+        return KilobyteShape();
+      case SuiteStage::k10kb:
+        return {KeysOver(spec_, 50), spec_.key_bytes, 10'000};
+      default:
+        return ShapeOf(spec_.keys);
+    }
+  }
+  SuiteReads Reads() const {
+    std::optional<uint32_t> version = kLoadedVersion;
+    if (stage_ == SuiteStage::kSteady) version = kSteadyVersion;
+    if (stage_ == SuiteStage::kWithWriter) version.reset();
     return {data_.get(), version, monitor_};
   }
   double DiskBytes() const {
@@ -133,10 +175,6 @@ class EmbeddedSuite {
     return Status::Ok();
   }
 
-  Status RunIfWanted(const TimedRow& row) {
-    return rows_.Wants(row.name) ? runner_.Run(row) : Status::Ok();
-  }
-
   Status Time(const std::string& row, uint64_t operations, const Work& work) {
     return runner_.Run(
         {.name = row, .prepare = TrimHeap, .pass = Timed(operations, work)});
@@ -149,27 +187,21 @@ class EmbeddedSuite {
       if (prepare != nullptr) RETURN_IF_ERROR(prepare());
       return TrimHeap();
     };
-    return RunIfWanted({.name = row,
+    return runner_.Run({.name = row,
                         .passes = 5,
                         .prepare = prepare_and_trim,
                         .pass = Timed(1, work)});
   }
 
   // Times `work` with Open and Close, and counts the bytes that they write.
-  Status TimeWrites(const std::string& row, const std::string& written_row,
-                    uint64_t puts, const Work& work) {
+  Status TimeWrites(const std::string& row, uint64_t puts, const Work& work) {
     // The store's own directory may not exist yet.
     const std::string parent = DirName(options_.directory);
     const WrittenBytes before = CountWrittenBytes(parent);
     written_by_device_ = before.of_device;
     RETURN_IF_ERROR(Time(row, puts, [&] { return WithStore(work); }));
     const uint64_t written = CountWrittenBytes(parent).bytes - before.bytes;
-    if (written > 0) {
-      runner_.Set(written_row, static_cast<double>(written) / puts);
-    } else if (rows_.Wants(written_row)) {
-      notes_.push_back(Format(
-          "{} was skipped: Linux counts no writes in --dir.", written_row));
-    }
+    written_per_put_ = static_cast<double>(written) / puts;
     return Status::Ok();
   }
 
@@ -229,89 +261,100 @@ class EmbeddedSuite {
     return SyncFiles(options_.directory, /*evict=*/false);
   }
 
-  Status MeasureLoad(const DataShape& shape, const std::string& row,
-                     const std::string& disk_row) {
-    RETURN_IF_ERROR(StartOver(shape));
-    RETURN_IF_ERROR(Time(row, shape.keys, [&] { return Load(spec_.batch); }));
-    RETURN_IF_ERROR(Settle());
-    runner_.Set(disk_row, DiskBytes() / shape.keys);
-    return Status::Ok();
+  uint64_t Gets() const {
+    return KeysOver(spec_, stage_ == SuiteStage::kMain ? 2 : 10);
   }
 
-  Status TimeLookups(const std::string& row, const SuiteReads& reads,
-                     LookupOptions options, StoreReader* second = nullptr) {
+  // Verifies the whole store, which also fills the caches.
+  Status WarmUp() {
+    monitor_->Show("verifying");
+    malloc_trim(0);  // free memory that the scan reuses would hide its growth
+    ASSIGN_OR_RETURN(scan_growth_bytes_,
+                     Reads().Verify(reader_.get(), 0, data_->keys()));
+    return Reads()
+        .Lookups({.calls = Gets(), .seed = seed_ + 1}, reader_.get())
+        .status();
+  }
+
+  // Like WithReader, while another thread overwrites keys.
+  Status WithWriter(const Work& work) {
+    return WithReader([&] {
+      const SuiteReads reads = Reads();
+      Status written;
+      std::jthread writer([&](const std::stop_token& stop) {
+        written = WritePaced(UINT64_MAX, stop);
+      });
+      // Warm up, for long enough that the writer's flushes have begun.
+      RETURN_IF_ERROR(reads.Scan(reader_.get(), /*reverse=*/false).status());
+      RETURN_IF_ERROR(reads.Lookups({.calls = Gets()}, reader_.get()).status());
+      RETURN_IF_ERROR(work());
+      writer.request_stop();
+      writer.join();
+      return written;
+    });
+  }
+
+  // Writes each key of a new store twice, and runs `work` with a reader of the
+  // first versions, if the engine has one.
+  Status WithHistoryReader(const Work& work) {
+    RETURN_IF_ERROR(StartOver(ShapeOf(KeysOver(spec_, 5))));
+    return WithStore([&] {
+      if (store_->NewHistoryReader() == nullptr) {
+        notes_.emplace_back("Only Strata can read an old revision.");
+        return Status::Ok();
+      }
+      monitor_->Show("history");
+      RETURN_IF_ERROR(Write(0, data_->keys(), spec_.batch));
+      reader_ = store_->NewHistoryReader();
+      RETURN_IF_ERROR(Write(0, data_->keys(), spec_.batch, kLoadedVersion + 1));
+      return work();
+    });
+  }
+
+  Status TimeLookups(const std::string& row, LookupOptions options,
+                     StoreReader* second = nullptr) {
     // Other keys for each row, which an earlier row has not left in the CPU's
     // cache.
     options.seed = seed_ + std::hash<std::string>()(row);
     const TimedPass pass = [&] {
-      return reads.Lookups(options, reader_.get(), second);
+      return Reads().Lookups(options, reader_.get(), second);
     };
-    return RunIfWanted({.name = row, .pass = pass});
+    return runner_.Run({.name = row, .pass = pass});
   }
 
-  Status TimeScan(const std::string& row, const SuiteReads& reads,
-                  bool reverse) {
-    const TimedPass pass = [&] { return reads.Scan(reader_.get(), reverse); };
-    return RunIfWanted({.name = row, .pass = pass});
+  Status TimeScan(const std::string& row, bool reverse) {
+    const TimedPass pass = [&] { return Reads().Scan(reader_.get(), reverse); };
+    return runner_.Run({.name = row, .pass = pass});
   }
 
-  uint64_t Gets(const std::string& suffix) const {
-    return KeysOver(spec_, suffix.empty() ? 2 : 10);
+  Status Get(const std::string& row) {
+    return TimeLookups(row, {.calls = Gets()});
+  }
+  Status GetHot(const std::string& row) {
+    return TimeLookups(row, {.calls = Gets(), .distinct_keys = 1000});
+  }
+  Status GetMissing(const std::string& row) {
+    return TimeLookups(row, {.calls = Gets(), .missing = true});
+  }
+  Status Seek(const std::string& row) {
+    return TimeLookups(row, {.calls = (Gets() + 9) / 10, .rows = 10});
+  }
+  Status Scan(const std::string& row) {
+    return TimeScan(row, /*reverse=*/false);
+  }
+  Status ScanReverse(const std::string& row) {
+    return TimeScan(row, /*reverse=*/true);
   }
 
-  // Verifies the whole store, which also fills the caches.
-  Status WarmUp(const std::string& suffix, const SuiteReads& reads) {
-    monitor_->Show("verifying");
-    malloc_trim(0);  // free memory that the scan reuses would hide its growth
-    ASSIGN_OR_RETURN(const uint64_t grown,
-                     reads.Verify(reader_.get(), 0, data_->keys()));
-    if (suffix.empty()) runner_.Set("scan-memory", static_cast<double>(grown));
-    return reads
-        .Lookups({.calls = Gets(suffix), .seed = seed_ + 1}, reader_.get())
-        .status();
-  }
-
-  Status TimeReads(const std::string& suffix, const SuiteReads& reads) {
-    RETURN_IF_ERROR(
-        TimeLookups("get" + suffix, reads, {.calls = Gets(suffix)}));
-    RETURN_IF_ERROR(
-        TimeLookups("seek" + suffix, reads,
-                    {.calls = (Gets(suffix) + 9) / 10, .rows = 10}));
-    return TimeScan("scan" + suffix, reads, /*reverse=*/false);
-  }
-
-  Status MeasureReads(const std::string& suffix, const SuiteReads& reads) {
-    if (!rows_.Wants("get" + suffix) && !rows_.Wants("seek" + suffix) &&
-        !rows_.Wants("scan" + suffix)) {
-      return Status::Ok();
-    }
-    return WithReader([&] {
-      RETURN_IF_ERROR(WarmUp(suffix, reads));
-      return TimeReads(suffix, reads);
-    });
-  }
-
-  Status TimeBasicReads() {
-    const SuiteReads reads = Reads();
-    const uint64_t gets = Gets("");
-    RETURN_IF_ERROR(WarmUp("", reads));
-    RETURN_IF_ERROR(TimeReads("", reads));
-    RETURN_IF_ERROR(TimeScan("scan-reverse", reads, /*reverse=*/true));
-    RETURN_IF_ERROR(
-        TimeLookups("get-hot", reads, {.calls = gets, .distinct_keys = 1000}));
-    RETURN_IF_ERROR(
-        TimeLookups("get-missing", reads, {.calls = gets, .missing = true}));
-    if (!rows_.Wants("get-2-threads")) return Status::Ok();
+  Status GetInTwoThreads(const std::string& row) {
     // Each reader of SQLite has its own cache to fill.
     ASSIGN_OR_RETURN(const auto second, store_->NewReader());
     RETURN_IF_ERROR(
-        reads.Lookups({.calls = gets / 5 + 1}, second.get()).status());
-    return TimeLookups("get-2-threads", reads, {.calls = (gets + 1) / 2},
-                       second.get());
+        Reads().Lookups({.calls = Gets() / 5 + 1}, second.get()).status());
+    return TimeLookups(row, {.calls = (Gets() + 1) / 2}, second.get());
   }
 
-  Status MeasureColdScan(const std::string& row) {
-    if (!rows_.Wants(row)) return Status::Ok();
+  Status ScanCold(const std::string& row) {
     RETURN_IF_ERROR(SyncFiles(options_.directory, /*evict=*/true));
     ValueDigest digest;
     const Work scan = [&] {
@@ -321,69 +364,65 @@ class EmbeddedSuite {
     return Reads().CheckDigest(digest, 0, data_->keys());
   }
 
-  Status MeasureCreate() {
+  Status Skip(const std::string& row, const std::string& reason) {
+    notes_.push_back(Format("{} was skipped: {}.", row, reason));
+    return Status::Ok();
+  }
+
+  Status Record(const std::string& row, double bytes) {
+    runner_.Set(row, bytes);
+    return Status::Ok();
+  }
+  Status Disk(const std::string& row) { return Record(row, DiskBytes()); }
+  Status DiskPerKey(const std::string& row) {
+    return Record(row, DiskBytes() / data_->keys());
+  }
+  Status ScanMemory(const std::string& row) {
+    return Record(row, static_cast<double>(scan_growth_bytes_));
+  }
+  Status Written(const std::string& row) {
+    if (written_per_put_ > 0) return Record(row, written_per_put_);
+    return Skip(row, "Linux counts no writes in --dir");
+  }
+
+  Status Create(const std::string& row) {
     return TimeMedian(
-        "create", [&] { return StartOver(ShapeOf(1), /*sync=*/true); },
+        row, [&] { return StartOver(ShapeOf(1), /*sync=*/true); },
         [&] { return Load(1); });
   }
 
-  Status MeasureSinglePuts() {
-    if (rows_.Wants("put-sync")) {
-      const uint64_t puts = std::min<uint64_t>(spec_.keys, 2000);
-      RETURN_IF_ERROR(StartOver(ShapeOf(puts), /*sync=*/true));
-      const Work put = [&] { return Write(0, puts, 1); };
-      RETURN_IF_ERROR(WithStore([&] { return Time("put-sync", puts, put); }));
-    }
-    if (!rows_.Wants("put")) return Status::Ok();
-    RETURN_IF_ERROR(StartOver(ShapeOf(KeysOver(spec_, 1))));
-    return Time("put", data_->keys(), [&] { return Load(1); });
-  }
-
-  Status MeasureMainStore() {
-    const bool reads =
-        rows_.WantsAny({"get", "get-2-threads", "get-hot", "get-missing",
-                        "seek", "scan", "scan-reverse", "scan-memory"});
-    const bool overwrites =
-        rows_.WantsAny({"overwrite-cpu", "overwrite-written"});
-    if (!reads && !overwrites &&
-        !rows_.WantsAny(
-            {"put-batch", "disk", "reopen", "scan-cold", "writer", "steady"})) {
-      return Status::Ok();
-    }
-    RETURN_IF_ERROR(MeasureLoad(ShapeOf(spec_.keys), "put-batch", "disk"));
+  Status Reopen(const std::string& row) {
     const Work get = [&] {
       return Reads().Lookups({}, reader_.get()).status();
     };
-    RETURN_IF_ERROR(
-        TimeMedian("reopen", nullptr, [&] { return WithReader(get); }));
-    if (reads) RETURN_IF_ERROR(WithReader([&] { return TimeBasicReads(); }));
-    RETURN_IF_ERROR(MeasureColdScan("scan-cold"));
-    if (overwrites) {
-      const uint64_t puts = KeysOver(spec_, 5);
-      RETURN_IF_ERROR(TimeWrites("overwrite", "overwrite-written", puts,
-                                 [&] { return WritePaced(puts); }));
-    }
-    RETURN_IF_ERROR(MeasureWithWriter());
-    return MeasureSteadyState();
+    return TimeMedian(row, nullptr, [&] { return WithReader(get); });
   }
 
-  Status MeasureWithWriter() {
-    if (!rows_.Wants("writer")) return Status::Ok();
-    return WithReader([&] {
-      const SuiteReads reads = Reads(std::nullopt);
-      Status written;
-      std::jthread writer([&](const std::stop_token& stop) {
-        written = WritePaced(UINT64_MAX, stop);
-      });
-      // Warm up, for long enough that the writer's flushes have begun.
-      RETURN_IF_ERROR(reads.Scan(reader_.get(), /*reverse=*/false).status());
-      RETURN_IF_ERROR(
-          reads.Lookups({.calls = Gets("")}, reader_.get()).status());
-      RETURN_IF_ERROR(TimeReads("-writer", reads));
-      writer.request_stop();
-      writer.join();
-      return written;
-    });
+  Status PutSynced(const std::string& row) {
+    const uint64_t puts = std::min<uint64_t>(spec_.keys, 2000);
+    RETURN_IF_ERROR(StartOver(ShapeOf(puts), /*sync=*/true));
+    const Work put = [&] { return Write(0, puts, 1); };
+    return WithStore([&] { return Time(row, puts, put); });
+  }
+
+  Status PutSingly(const std::string& row) {
+    RETURN_IF_ERROR(StartOver(ShapeOf(KeysOver(spec_, 1))));
+    return Time(row, data_->keys(), [&] { return Load(1); });
+  }
+
+  Status PutBatches(const std::string& row) {
+    RETURN_IF_ERROR(StartOver(ShapeOfLoad()));
+    RETURN_IF_ERROR(
+        Time(row, data_->keys(), [&] { return Load(spec_.batch); }));
+    return Settle();
+  }
+
+  // The pace sets the elapsed time, so the row is the CPU time, which the
+  // runner records as "NAME-cpu".
+  Status PutPaced(const std::string& row) {
+    const uint64_t puts = KeysOver(spec_, 5);
+    return TimeWrites(row.substr(0, row.rfind("-cpu")), puts,
+                      [&] { return WritePaced(puts); });
   }
 
   // Overwrites every key in a new order, and compacts after each quarter.
@@ -399,8 +438,7 @@ class EmbeddedSuite {
     return Status::Ok();
   }
 
-  Status MeasureSteadyState() {
-    if (!rows_.Wants("steady")) return Status::Ok();
+  Status PutTwice(const std::string& row) {
     // In the order of the load, a compaction would free only whole pages.
     auto first = std::make_unique<SuiteData>(data_->shape(), pool_, ~seed_);
     auto second =
@@ -409,37 +447,8 @@ class EmbeddedSuite {
       RETURN_IF_ERROR(OverwriteAll(std::move(first), kSteadyVersion - 1));
       return OverwriteAll(std::move(second), kSteadyVersion);
     };
-    RETURN_IF_ERROR(
-        TimeWrites("put-steady", "written-steady", 2 * spec_.keys, overwrite));
-    RETURN_IF_ERROR(Settle());
-    runner_.Set("disk-steady", DiskBytes() / spec_.keys);
-    return MeasureReads("-steady", Reads(kSteadyVersion));
-  }
-
-  Status MeasureShape(const std::string& group, const DataShape& shape) {
-    const std::string suffix = '-' + group;
-    if (!rows_.Wants(group) && !rows_.Wants("disk" + suffix))
-      return Status::Ok();
-    RETURN_IF_ERROR(MeasureLoad(shape, "put" + suffix, "disk" + suffix));
-    RETURN_IF_ERROR(MeasureReads(suffix, Reads()));
-    return MeasureColdScan("scan-cold" + suffix);
-  }
-
-  Status MeasureHistory() {
-    if (!rows_.Wants("history")) return Status::Ok();
-    RETURN_IF_ERROR(StartOver(ShapeOf(KeysOver(spec_, 5))));
-    return WithStore([&] {
-      if (store_->NewHistoryReader() == nullptr) {
-        notes_.emplace_back("Only Strata can read an old revision.");
-        return Status::Ok();
-      }
-      monitor_->Show("history");
-      RETURN_IF_ERROR(Write(0, data_->keys(), spec_.batch));
-      reader_ = store_->NewHistoryReader();
-      RETURN_IF_ERROR(Write(0, data_->keys(), spec_.batch, kLoadedVersion + 1));
-      RETURN_IF_ERROR(WarmUp("-history", Reads()));
-      return TimeReads("-history", Reads());
-    });
+    RETURN_IF_ERROR(TimeWrites(row, 2 * spec_.keys, overwrite));
+    return Settle();
   }
 
   // Reads the first `count` keys of the store, which must start at `position`.
@@ -449,33 +458,43 @@ class EmbeddedSuite {
     return Reads().CheckDigest(digest, position, count);
   }
 
+  uint64_t QueueDepth() const { return KeysOver(spec_, 1000); }
+
   // Each step appends `depth` items, and reads and deletes the oldest `depth`.
   // Smaller steps would take minutes on an LSM tree, which finds the head by
   // skipping every deleted key.
-  Status MeasureQueue() {
-    if (!rows_.Wants("queue")) return Status::Ok();
-    constexpr uint64_t kSteps = 25;  // between two compactions
-    const uint64_t depth = KeysOver(spec_, 1000);
-    RETURN_IF_ERROR(StartOver({.keys = (4 * kSteps + 1) * depth,
-                               .value_bytes = spec_.value_bytes,
-                               .shuffled = false}));
-    RETURN_IF_ERROR(WithStore([&] { return Write(0, depth, spec_.batch); }));
-    uint64_t head = 0;
+  Status TimeQueueQuarter(const std::string& row) {
+    const uint64_t depth = QueueDepth();
     const Work quarter = [&] {
-      for (uint64_t step = 0; step < kSteps; ++step, head += depth) {
+      uint64_t& head = queue_head_;
+      for (uint64_t step = 0; step < kQueueSteps; ++step, head += depth) {
         RETURN_IF_ERROR(Write(head + depth, head + 2 * depth, spec_.batch));
         RETURN_IF_ERROR(ReadQueueHead(head, depth));
         RETURN_IF_ERROR(Write(head, head + depth, spec_.batch, std::nullopt));
       }
       return store_->DiscardHistory(/*wait=*/true);
     };
-    for (const std::string when : {"early", "second", "third", "late"}) {
-      RETURN_IF_ERROR(Time("queue-" + when, kSteps * depth,
-                           [&] { return WithReader(quarter); }));
-      runner_.Set("queue-disk-" + when, DiskBytes());
-    }
-    const Work peek = [&] { return ReadQueueHead(head, 1); };
-    return WithReader([&] { return TimeMedian("queue-head", nullptr, peek); });
+    return Time(row, kQueueSteps * depth, [&] { return WithReader(quarter); });
+  }
+
+  Status StartQueue(const std::string& row) {
+    const uint64_t depth = QueueDepth();
+    RETURN_IF_ERROR(StartOver({.keys = (4 * kQueueSteps + 1) * depth,
+                               .value_bytes = spec_.value_bytes,
+                               .shuffled = false}));
+    RETURN_IF_ERROR(WithStore([&] { return Write(0, depth, spec_.batch); }));
+    return TimeQueueQuarter(row);
+  }
+
+  Status FinishQueue(const std::string& row) {
+    RETURN_IF_ERROR(TimeQueueQuarter("queue-second"));
+    RETURN_IF_ERROR(TimeQueueQuarter("queue-third"));
+    return TimeQueueQuarter(row);
+  }
+
+  Status PeekQueue(const std::string& row) {
+    const Work peek = [&] { return ReadQueueHead(queue_head_, 1); };
+    return WithReader([&] { return TimeMedian(row, nullptr, peek); });
   }
 
   // Scans for up to five seconds. Returns the nanoseconds for each key.
@@ -497,31 +516,24 @@ class EmbeddedSuite {
     return std::to_string(cost.seconds * 1e9);
   }
 
-  Status SkipLowMemory(const std::string& reason) {
-    notes_.push_back(Format("scan-low-memory was skipped: {}.", reason));
-    return Status::Ok();
-  }
-
-  Status MeasureLowMemory() {
+  Status ScanInLowMemory(const std::string& row) {
     constexpr uint64_t kMinLimitBytes = 16 << 20;
-    if (!rows_.Wants("low-memory")) return Status::Ok();
     if (cgroup_.empty()) {
-      return SkipLowMemory(
-          "a memory limit needs a cgroup; name its parent with --cgroup");
+      return Skip(
+          row, "a memory limit needs a cgroup; name its parent with --cgroup");
     }
     if (const Status usable = CheckMemoryCgroup(cgroup_); !usable.ok()) {
-      return SkipLowMemory(usable.message());
+      return Skip(row, usable.message());
     }
     const DataShape shape = KilobyteShape();
     const uint64_t quarter =
         shape.keys * (shape.key_bytes + shape.value_bytes) / 4;
     const uint64_t limit = quarter - quarter % (1 << 20);
     if (limit < kMinLimitBytes) {
-      return SkipLowMemory(
-          Format("the limit would be less than {}; raise --keys",
-                 FormatBytes(kMinLimitBytes)));
+      return Skip(row, Format("the limit would be less than {}; raise --keys",
+                              FormatBytes(kMinLimitBytes)));
     }
-    monitor_->Show("scan-low-memory");
+    monitor_->Show(row);
     RETURN_IF_ERROR(StartOver(shape));
     const auto load = [&]() -> StatusOr<std::string> {
       RETURN_IF_ERROR(Load(spec_.batch));
@@ -536,12 +548,17 @@ class EmbeddedSuite {
       return nanoseconds.status();
     // An engine that does not fit in the limit must not end the whole run.
     if (!nanoseconds.ok()) {
-      return SkipLowMemory(
-          Format("{}: {}", engine_, nanoseconds.status().message()));
+      return Skip(row,
+                  Format("{}: {}", engine_, nanoseconds.status().message()));
     }
-    runner_.Set("scan-low-memory", std::stod(*nanoseconds) / 1e9);
-    runner_.Set("memory-limit", static_cast<double>(limit));
+    runner_.Set(row, std::stod(*nanoseconds) / 1e9);
+    memory_limit_bytes_ = limit;
     return Status::Ok();
+  }
+
+  Status MemoryLimit(const std::string& row) {
+    if (memory_limit_bytes_ == 0) return Status::Ok();  // the scan was skipped
+    return Record(row, static_cast<double>(memory_limit_bytes_));
   }
 
   const std::string engine_;
@@ -554,18 +571,83 @@ class EmbeddedSuite {
   StoreOptions options_;
   const SuiteRows rows_;
   RowRunner runner_;
+  SuiteStage stage_ = SuiteStage::kLowMemory;
   std::vector<std::string> notes_;
   bool written_by_device_ = true;
   std::unique_ptr<SuiteData> data_;
   std::unique_ptr<Store> store_;
   std::unique_ptr<StoreReader> reader_;
   uint32_t paced_version_ = kFirstPacedVersion;
+  uint64_t queue_head_ = 0;
+  // What a stage has found on its way, for the rows that report it.
+  double written_per_put_ = 0;
+  uint64_t scan_growth_bytes_ = 0;
+  uint64_t memory_limit_bytes_ = 0;
   // Buffers of Write.
   std::vector<std::string> batch_keys_;
   std::vector<Change> changes_;
 };
 
-}  // namespace
+const SuiteRow EmbeddedSuite::kRows[] = {
+    {"basic", "get", kMain, kWarm, &S::Get},
+    {"basic", "get-2-threads", kMain, kWarmLast, &S::GetInTwoThreads},
+    {"basic", "get-hot", kMain, kWarmLater, &S::GetHot},
+    {"basic", "get-missing", kMain, kWarmLater, &S::GetMissing},
+    {"basic", "seek", kMain, kWarm, &S::Seek},
+    {"basic", "scan", kMain, kWarm, &S::Scan},
+    {"basic", "scan-reverse", kMain, kWarm, &S::ScanReverse},
+    {"basic", "scan-cold", kMain, kCold, &S::ScanCold},
+    {"basic", "scan-memory", kMain, kWarm, &S::ScanMemory, "MiB"},
+    {"basic", "put", kSinglePuts, kFill, &S::PutSingly},
+    {"basic", "put-batch", kMain, kFill, &S::PutBatches},
+    {"basic", "put-sync", kSyncedPuts, kFill, &S::PutSynced},
+    {"basic", "overwrite-cpu", kOverwritten, kFill, &S::PutPaced},
+    {"basic", "overwrite-written", kOverwritten, kFilled, &S::Written, "bytes"},
+    {"basic", "create", kCreated, kFill, &S::Create, "ms"},
+    {"basic", "reopen", kMain, kClosed, &S::Reopen, "ms"},
+    {"basic", "disk", kMain, kFilled, &S::DiskPerKey, "bytes"},
+    {"basic", "disk-1kb", k1kb, kFilled, &S::DiskPerKey, "bytes"},
+    {"steady", "put-steady", kSteady, kFill, &S::PutTwice},
+    {"steady", "written-steady", kSteady, kFilled, &S::Written, "bytes"},
+    {"steady", "disk-steady", kSteady, kFilled, &S::DiskPerKey, "bytes"},
+    {"steady", "get-steady", kSteady, kWarm, &S::Get},
+    {"steady", "seek-steady", kSteady, kWarm, &S::Seek},
+    {"steady", "scan-steady", kSteady, kWarm, &S::Scan},
+    {"long-keys", "put-long-keys", kLongKeys, kFill, &S::PutBatches},
+    {"long-keys", "get-long-keys", kLongKeys, kWarm, &S::Get},
+    {"long-keys", "seek-long-keys", kLongKeys, kWarm, &S::Seek},
+    {"long-keys", "scan-long-keys", kLongKeys, kWarm, &S::Scan},
+    {"long-keys", "disk-long-keys", kLongKeys, kFilled, &S::DiskPerKey,
+     "bytes"},
+    {"1kb", "put-1kb", k1kb, kFill, &S::PutBatches},
+    {"1kb", "get-1kb", k1kb, kWarm, &S::Get},
+    {"1kb", "seek-1kb", k1kb, kWarm, &S::Seek},
+    {"1kb", "scan-1kb", k1kb, kWarm, &S::Scan},
+    {"1kb", "scan-cold-1kb", k1kb, kCold, &S::ScanCold},
+    {"10kb", "put-10kb", k10kb, kFill, &S::PutBatches},
+    {"10kb", "get-10kb", k10kb, kWarm, &S::Get},
+    {"10kb", "seek-10kb", k10kb, kWarm, &S::Seek},
+    {"10kb", "scan-10kb", k10kb, kWarm, &S::Scan},
+    {"10kb", "scan-cold-10kb", k10kb, kCold, &S::ScanCold},
+    {"10kb", "disk-10kb", k10kb, kFilled, &S::DiskPerKey, "bytes"},
+    {"history", "get-history", kHistory, kWarm, &S::Get},
+    {"history", "seek-history", kHistory, kWarm, &S::Seek},
+    {"history", "scan-history", kHistory, kWarm, &S::Scan},
+    {"writer", "get-writer", kWithWriter, kWarm, &S::Get},
+    {"writer", "seek-writer", kWithWriter, kWarm, &S::Seek},
+    {"writer", "scan-writer", kWithWriter, kWarm, &S::Scan},
+    {"queue", "queue-early", kEarlyQueue, kFill, &S::StartQueue},
+    {"queue", "queue-late", kLateQueue, kFill, &S::FinishQueue},
+    {"queue", "queue-head", kLateQueue, kClosed, &S::PeekQueue},
+    {"queue", "queue-disk-early", kEarlyQueue, kFilled, &S::Disk, "MiB"},
+    {"queue", "queue-disk-late", kLateQueue, kFilled, &S::Disk, "MiB"},
+    {"low-memory", "scan-low-memory", kLowMemory, kFill, &S::ScanInLowMemory},
+    {"low-memory", "memory-limit", kLowMemory, kFilled, &S::MemoryLimit, "MiB"},
+};
+
+SuiteTable EmbeddedSuite::Table() { return kRows; }
+
+SuiteTable EmbeddedSuiteTable() { return EmbeddedSuite::Table(); }
 
 WorkloadSpec EmbeddedSuiteSpec() {
   WorkloadSpec spec{.name = "embedded",
@@ -595,11 +677,13 @@ std::string DescribeEmbeddedSuite(const WorkloadSpec& spec,
 }
 
 uint64_t SuiteSpaceNeeded(const WorkloadSpec& spec, const SuiteOptions& suite) {
-  const SuiteRows rows(suite.rows);
-  const uint64_t copies = rows.Wants("steady") ? 7 : 4;
+  const SuiteRows rows(EmbeddedSuiteTable(), suite.rows);
+  const uint64_t copies = rows.Needs(SuiteStage::kSteady) ? 7 : 4;
   const uint64_t main =
       copies * spec.keys * (spec.key_bytes + spec.value_bytes);
-  const bool large = rows.WantsAny({"disk-1kb", "1kb", "10kb", "low-memory"});
+  const bool large = rows.Needs(SuiteStage::k1kb) ||
+                     rows.Needs(SuiteStage::k10kb) ||
+                     rows.Needs(SuiteStage::kLowMemory);
   return std::max(main, large ? KeysOver(spec, 2) * 3000 : 0) +
          2 * kReservedBytes;
 }

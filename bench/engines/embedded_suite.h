@@ -6,6 +6,7 @@
 
 #include "base/status.h"
 #include "bench/engines/store.h"
+#include "bench/engines/suite_rows.h"
 #include "bench/measure/monitor.h"
 #include "bench/measure/result.h"
 #include "bench/workloads/spec.h"
@@ -26,6 +27,8 @@ WorkloadSpec EmbeddedSuiteSpec();
 bool IsSuite(const WorkloadSpec& spec);
 std::string DescribeEmbeddedSuite(const WorkloadSpec& spec,
                                   const SuiteOptions& suite);
+// All of its rows.
+SuiteTable EmbeddedSuiteTable();
 // The free space that it needs.
 uint64_t SuiteSpaceNeeded(const WorkloadSpec& spec, const SuiteOptions& suite);
 

@@ -1,6 +1,7 @@
 #include "bench/engines/suite_rows.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/format.h"
 #include "base/strings.h"
@@ -9,82 +10,35 @@
 namespace strata::bench {
 namespace {
 
-struct SuiteRow {
-  const char* group;
-  const char* name;
-  const char* unit = "µs";
-};
-
-constexpr SuiteRow kSuiteRows[] = {
-    {"basic", "get"},
-    {"basic", "get-2-threads"},
-    {"basic", "get-hot"},
-    {"basic", "get-missing"},
-    {"basic", "seek"},
-    {"basic", "scan"},
-    {"basic", "scan-reverse"},
-    {"basic", "scan-cold"},
-    {"basic", "scan-memory", "MiB"},
-    {"basic", "put"},
-    {"basic", "put-batch"},
-    {"basic", "put-sync"},
-    {"basic", "overwrite-cpu"},
-    {"basic", "overwrite-written", "bytes"},
-    {"basic", "create", "ms"},
-    {"basic", "reopen", "ms"},
-    {"basic", "disk", "bytes"},
-    {"basic", "disk-1kb", "bytes"},
-    {"steady", "put-steady"},
-    {"steady", "written-steady", "bytes"},
-    {"steady", "disk-steady", "bytes"},
-    {"steady", "get-steady"},
-    {"steady", "seek-steady"},
-    {"steady", "scan-steady"},
-    {"long-keys", "put-long-keys"},
-    {"long-keys", "get-long-keys"},
-    {"long-keys", "seek-long-keys"},
-    {"long-keys", "scan-long-keys"},
-    {"long-keys", "disk-long-keys", "bytes"},
-    {"1kb", "put-1kb"},
-    {"1kb", "get-1kb"},
-    {"1kb", "seek-1kb"},
-    {"1kb", "scan-1kb"},
-    {"1kb", "scan-cold-1kb"},
-    {"10kb", "put-10kb"},
-    {"10kb", "get-10kb"},
-    {"10kb", "seek-10kb"},
-    {"10kb", "scan-10kb"},
-    {"10kb", "scan-cold-10kb"},
-    {"10kb", "disk-10kb", "bytes"},
-    {"history", "get-history"},
-    {"history", "seek-history"},
-    {"history", "scan-history"},
-    {"writer", "get-writer"},
-    {"writer", "seek-writer"},
-    {"writer", "scan-writer"},
-    {"queue", "queue-early"},
-    {"queue", "queue-late"},
-    {"queue", "queue-head"},
-    {"queue", "queue-disk-early", "MiB"},
-    {"queue", "queue-disk-late", "MiB"},
-    {"low-memory", "scan-low-memory"},
-    {"low-memory", "memory-limit", "MiB"},
-};
+// The stage that makes the store of `stage`.
+SuiteStage OriginOf(SuiteStage stage) {
+  switch (stage) {
+    case SuiteStage::kOverwritten:
+    case SuiteStage::kWithWriter:
+    case SuiteStage::kSteady:
+      return SuiteStage::kMain;
+    case SuiteStage::kLateQueue:
+      return SuiteStage::kEarlyQueue;
+    default:
+      return stage;
+  }
+}
 
 }  // namespace
 
-std::vector<std::string> SuiteRows::Groups() {
+std::vector<std::string> SuiteRows::Groups(SuiteTable table) {
   std::vector<std::string> groups = {"all"};
-  for (const SuiteRow& row : kSuiteRows) {
+  for (const SuiteRow& row : table) {
     if (groups.back() != row.group) groups.emplace_back(row.group);
   }
   return groups;
 }
 
-Status SuiteRows::Validate(const std::vector<std::string>& names) {
+Status SuiteRows::Validate(SuiteTable table,
+                           const std::vector<std::string>& names) {
   if (names.empty()) return InvalidArgumentError("name a row or a group");
-  std::vector<std::string> known = Groups();
-  for (const SuiteRow& row : kSuiteRows) known.emplace_back(row.name);
+  std::vector<std::string> known = Groups(table);
+  for (const SuiteRow& row : table) known.emplace_back(row.name);
   for (const std::string& name : names) {
     if (std::ranges::count(known, name) > 0) continue;
     return InvalidArgumentError(Format("unknown row {}; choose from {}",
@@ -93,26 +47,45 @@ Status SuiteRows::Validate(const std::vector<std::string>& names) {
   return Status::Ok();
 }
 
-SuiteRows::SuiteRows(const std::vector<std::string>& names) {
-  for (const SuiteRow& row : kSuiteRows) {
-    for (const std::string& name : names) {
-      if (name != "all" && name != row.group && name != row.name) continue;
-      wanted_.insert(row.name);
-      wanted_.insert(row.group);
-    }
+SuiteRows::SuiteRows(SuiteTable table, const std::vector<std::string>& names)
+    : table_(table) {
+  for (const SuiteRow& row : table) {
+    const auto selects = [&row](const std::string& name) {
+      return name == "all" || name == row.group || name == row.name;
+    };
+    if (std::ranges::any_of(names, selects)) selected_.push_back(&row);
   }
 }
 
-bool SuiteRows::WantsAny(std::initializer_list<const char*> names) const {
-  return std::ranges::any_of(names,
-                             [this](const char* name) { return Wants(name); });
+bool SuiteRows::Needs(SuiteStage stage) const {
+  return std::ranges::contains(Stages(), stage);
+}
+
+std::vector<SuiteStage> SuiteRows::Stages() const {
+  std::set<SuiteStage> stages;
+  for (const SuiteRow* row : selected_) {
+    stages.insert({row->stage, OriginOf(row->stage)});
+  }
+  return {stages.begin(), stages.end()};
+}
+
+std::vector<const SuiteRow*> SuiteRows::ToRun(SuiteStage stage, SuiteStep first,
+                                              SuiteStep last) const {
+  std::vector<const SuiteRow*> rows;
+  for (const SuiteRow& row : table_) {
+    if (row.stage != stage || row.step < first || row.step > last) continue;
+    if (row.step == SuiteStep::kFill || std::ranges::contains(selected_, &row))
+      rows.push_back(&row);
+  }
+  std::ranges::stable_sort(rows, {}, &SuiteRow::step);
+  return rows;
 }
 
 std::vector<Metric> SuiteRows::Metrics(const RowRunner& runner) const {
   std::vector<ListedRow> selected;
-  for (const SuiteRow& row : kSuiteRows) {
-    if (Wants(row.name)) selected.push_back({row.name, row.unit});
-  }
+  selected.reserve(selected_.size());
+  for (const SuiteRow* row : selected_)
+    selected.push_back({row->name, row->unit});
   std::vector<Metric> metrics = runner.ListedMetrics(selected);
   for (const Metric& cpu : runner.ListedMetrics(selected, "-cpu"))
     metrics.push_back(cpu);

@@ -5,10 +5,13 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "bench/engines/embedded_suite.h"
 #include "bench/engines/records_access.h"
 #include "bench/engines/suite_data.h"
 #include "bench/engines/suite_reads.h"
+#include "bench/engines/suite_rows.h"
 
 namespace strata::bench {
 namespace {
@@ -90,6 +93,33 @@ TEST_F(SuiteReadsTest, PodNamesSortAsTheirNumbers) {
     ASSERT_EQ(key.size(), 100u);
     ASSERT_LT(before, key);
   }
+}
+
+// The rows that run for a selection, in order.
+std::string SuitePlan(const std::vector<std::string>& names) {
+  const SuiteRows rows(EmbeddedSuiteTable(), names);
+  std::string plan;
+  for (const SuiteStage stage : rows.Stages()) {
+    for (const SuiteRow* row :
+         rows.ToRun(stage, SuiteStep::kFill, SuiteStep::kCold)) {
+      plan.append(row->name).append(" ");
+    }
+  }
+  return plan;
+}
+
+TEST(SuiteRowsTest, RunsRowsByStageAndStep) {
+  EXPECT_EQ(SuitePlan({"basic"}),
+            "create put-sync put put-batch disk reopen get seek scan "
+            "scan-reverse scan-memory get-hot get-missing get-2-threads "
+            "scan-cold overwrite-cpu overwrite-written put-1kb disk-1kb ");
+}
+
+TEST(SuiteRowsTest, AlsoRunsTheRowsThatFillTheStore) {
+  EXPECT_EQ(SuitePlan({"get-steady"}), "put-batch put-steady get-steady ");
+  EXPECT_EQ(SuitePlan({"queue-head"}), "queue-early queue-late queue-head ");
+  EXPECT_EQ(SuitePlan({"memory-limit", "get-writer"}),
+            "scan-low-memory memory-limit put-batch get-writer ");
 }
 
 TEST(PreparedReads, VerifyCopiesOfRecordsAndStopInTime) {
