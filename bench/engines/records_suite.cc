@@ -1,11 +1,14 @@
 #include "bench/engines/records_suite.h"
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <functional>
 #include <memory>
 #include <numeric>
 #include <optional>
+#include <span>
+#include <string_view>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -27,46 +30,31 @@
 namespace strata::bench {
 namespace {
 
-// In the order of the report, which ranks the engines by the first.
-constexpr ListedRow kRecordsRows[] = {
-    {"get"},
-    {"seek"},
-    {"scan"},
-    {"load"},
-    {"edit"},
-    {"queue"},
-    {"get-old"},
-    {"written", "bytes/byte"},
-    {"disk", "bytes/byte"},
-    {"disk-edited", "bytes/byte"},
-    {"get-first"},
-    {"seek-first"},
-    {"scan-first"},
-    {"get-read-only"},
-    {"seek-read-only"},
-    {"scan-read-only"},
-    {"get-shared"},
-    {"seek-shared"},
-    {"scan-shared"},
-    {"get-disk"},
-    {"seek-disk"},
-    {"range-disk"},
-    {"scan-disk"},
-    {"get-disk-bytes", "KiB"},
-    {"seek-disk-bytes", "KiB"},
-    {"range-disk-bytes", "KiB"},
-    {"scan-disk-bytes", "KiB"},
-    {"get-evicted"},
-    {"reopen", "ms"},
-    {"open-disk", "ms"},
-    {"open-put", "ms"},
-    {"open-put-written", "KiB"},
-    {"memory", "MiB"},
-    {"put-sync"},
-    {"put-sync-8"},
-    {"read-floor", "µs", Better::kNeither},
-    {"zstd-floor", "µs", Better::kNeither},
+class RecordsSuite;
+
+// When a row runs. The steps run in this order, and the rows of one step in the
+// order of the table.
+enum class RecordsStep {
+  kLoad,      // runs even if it is not selected
+  kRepeated,  // early, because it also brings the files into the page cache
+  kReopen,
+  kFirst,
+  kEvicted,
+  kFromDisk,
+  kEdit,
+  kOld,
+  kOwnFiles,  // the loaded store is no longer needed
 };
+
+struct RecordsRow {
+  ListedRow listed;
+  RecordsStep step;
+  // Records the result under the name that it is given. Null if the row that
+  // this one needs records it.
+  Status (RecordsSuite::*measure)(const std::string& row);
+  std::array<std::string_view, 3> needs = {};  // rows that must run before it
+};
+
 // With less, an engine's fixed costs outweigh those of the records.
 constexpr uint64_t kFewRecordsBytes = 8 << 20;
 constexpr uint64_t kEditPasses = 3, kCompactionsPerPass = 4;
@@ -75,13 +63,17 @@ constexpr uint64_t kMaxSyncedPutsPerWriter = 1000;
 
 class RecordsSuite {
  public:
+  // In the order of the report, which ranks the engines by the first.
+  static std::span<const RecordsRow> Table();
+
   explicit RecordsSuite(const RecordsRound& round)
       : round_(round),
         monitor_(round.monitor),
         options_(round.options),
         order_(round.records->all.size()),
         random_(round.seed),
-        runner_(round.monitor) {
+        runner_(round.monitor),
+        reads_(round, &runner_) {
     std::iota(order_.begin(), order_.end(), 0);
   }
 
@@ -89,24 +81,24 @@ class RecordsSuite {
     Shuffle();
     // An engine's threads can outlive its store, so this process opens none
     // until its last fork.
-    RETURN_IF_ERROR(runner_.SetInChild([this] { return MeasureLoad(); }));
-    RETURN_IF_ERROR(MeasureRecordsReads(round_, &runner_));
-    RETURN_IF_ERROR(MeasureVersions());
-    if (Wants("queue")) {
-      RETURN_IF_ERROR(WithEmptyStore([this] { return MeasureQueue(); }));
+    RETURN_IF_ERROR(runner_.SetInChild([this] { return RunStep(kLoad); }));
+    RETURN_IF_ERROR(
+        reads_.WithWarmReader([this] { return RunStep(kRepeated); }));
+    for (const RecordsStep step : {kReopen, kFirst, kEvicted, kFromDisk}) {
+      RETURN_IF_ERROR(RunStep(step));
     }
-    options_.sync = true;
-    RETURN_IF_ERROR(MeasureSyncedPuts("put-sync", 1));
-    RETURN_IF_ERROR(MeasureSyncedPuts("put-sync-8", 8));
-    RETURN_IF_ERROR(MeasureFloors());
+    RETURN_IF_ERROR(RunVersionSteps());
+    RETURN_IF_ERROR(RunStep(kOwnFiles));
     if (round_.records->bytes() < kFewRecordsBytes) {
       notes_.emplace_back(
           "With so little data, load, edit and the rows of bytes mostly show "
           "what it costs to open a store.");
     }
+    std::vector<ListedRow> listed;
+    for (const RecordsRow& row : Table()) listed.push_back(row.listed);
     Measurement result{.target = round_.engine,
                        .workload = "embedded",
-                       .metrics = runner_.ListedMetrics(kRecordsRows),
+                       .metrics = runner_.ListedMetrics(listed),
                        .notes = notes_};
     const auto read_nothing = [](const Metric& row) {
       return row.name.ends_with("-disk-bytes") && row.value == 0;
@@ -125,8 +117,42 @@ class RecordsSuite {
 
  private:
   using Work = std::function<Status()>;
+  // Short names for the table.
+  using S = RecordsSuite;
+  using R = RecordsReads;
+  using enum RecordsStep;
+
+  static const RecordsRow kRows[];
 
   bool Wants(const std::string& row) const { return round_.Wants(row); }
+  bool Runs(const RecordsRow& row) const {
+    const auto needs_it = [&](const RecordsRow& other) {
+      return std::ranges::contains(other.needs,
+                                   std::string_view(row.listed.name)) &&
+             Runs(other);
+    };
+    return row.step == kLoad || Wants(row.listed.name) ||
+           std::ranges::any_of(Table(), needs_it);
+  }
+  bool HasRows(RecordsStep step) const {
+    return std::ranges::any_of(Table(), [&](const RecordsRow& row) {
+      return row.step == step && Runs(row);
+    });
+  }
+
+  Status RunStep(RecordsStep step) {
+    for (const RecordsRow& row : Table()) {
+      if (row.step != step || row.measure == nullptr || !Runs(row)) continue;
+      RETURN_IF_ERROR((this->*row.measure)(row.listed.name));
+    }
+    return Status::Ok();
+  }
+
+  template <Status (RecordsReads::*kMeasure)(const std::string&)>
+  Status Read(const std::string& row) {
+    return (reads_.*kMeasure)(row);
+  }
+
   const DataRecord& RecordAt(uint64_t position) const {
     return round_.records->all[order_[position % order_.size()]];
   }
@@ -169,12 +195,15 @@ class RecordsSuite {
     return Status::Ok();
   }
 
-  Status MeasureLoad() {
-    RETURN_IF_ERROR(Time("load", order_.size(), [this] {
+  Status MeasureLoad(const std::string& row) {
+    RETURN_IF_ERROR(Time(row, order_.size(), [this] {
       return WithStore([this] { return Load(); });
     }));
-    RETURN_IF_ERROR(Settle());
-    AddPerByte("disk", AllocatedBytes(options_.directory));
+    return Settle();
+  }
+
+  Status DiskPerByte(const std::string& row) {
+    AddPerByte(row, AllocatedBytes(options_.directory));
     return Status::Ok();
   }
 
@@ -187,20 +216,16 @@ class RecordsSuite {
   }
 
   // The rows that write new versions of the loaded records.
-  Status MeasureVersions() {
-    const bool opens = Wants("open-put") || Wants("open-put-written");
-    const bool edits =
-        opens || Wants("edit") || Wants("written") || Wants("disk-edited");
-    if (!edits && !Wants("get-old")) return Status::Ok();
+  Status RunVersionSteps() {
+    if (!HasRows(kEdit) && !HasRows(kOld)) return Status::Ok();
     edited_ = *round_.records;
     RETURN_IF_ERROR(VerifyStore());  // refills the page cache
-    if (edits) {
-      RETURN_IF_ERROR(MeasureEdits());
-      if (opens) RETURN_IF_ERROR(MeasureShortRuns());
+    if (HasRows(kEdit)) {
+      RETURN_IF_ERROR(RunStep(kEdit));
       RETURN_IF_ERROR(VerifyStore());
     }
-    if (!Wants("get-old")) return Status::Ok();
-    return WithStore([this] { return MeasureOldReads(); });
+    if (!HasRows(kOld)) return Status::Ok();
+    return WithStore([this] { return RunStep(kOld); });
   }
 
   // Adds `step` to one byte of each record, and writes it.
@@ -220,9 +245,9 @@ class RecordsSuite {
     return Status::Ok();
   }
 
-  Status MeasureEdits() {
+  Status MeasureEdits(const std::string& row) {
     const uint64_t before = CountWrittenBytes(options_.directory).bytes;
-    RETURN_IF_ERROR(Time("edit", kEditPasses * order_.size(), [this] {
+    RETURN_IF_ERROR(Time(row, kEditPasses * order_.size(), [this] {
       return WithStore([this] {
         for (uint64_t pass = 0; pass < kEditPasses; ++pass) {
           Shuffle();
@@ -232,12 +257,20 @@ class RecordsSuite {
       });
     }));
     RETURN_IF_ERROR(Settle());
-    const uint64_t written =
-        CountWrittenBytes(options_.directory).bytes - before;
-    if (written > 0) {
-      AddPerByte("written", static_cast<double>(written) / kEditPasses);
-    }
-    AddPerByte("disk-edited", AllocatedBytes(options_.directory));
+    written_bytes_ = WrittenSince(before) / kEditPasses;
+    return Status::Ok();
+  }
+
+  double WrittenSince(uint64_t before) const {
+    return static_cast<double>(CountWrittenBytes(options_.directory).bytes -
+                               before);
+  }
+  Status Written(const std::string& row) {
+    if (written_bytes_ > 0) runner_.Set(row, written_bytes_);
+    return Status::Ok();
+  }
+  Status WrittenPerByte(const std::string& row) {
+    if (written_bytes_ > 0) AddPerByte(row, written_bytes_);
     return Status::Ok();
   }
 
@@ -245,7 +278,7 @@ class RecordsSuite {
   // cache, put one key, and close the store. It runs after the records have
   // been rewritten, so that the time includes the cost of tracking the free
   // space that those edits have left.
-  Status MeasureShortRuns() {
+  Status MeasureShortRuns(const std::string& row) {
     constexpr size_t kRuns = 10;
     const uint64_t before = CountWrittenBytes(options_.directory).bytes;
     size_t runs = 0;
@@ -258,23 +291,19 @@ class RecordsSuite {
     const Work put = [&] {
       return WithStore([&] { return store_->Write({&change, 1}); });
     };
-    RETURN_IF_ERROR(runner_.Run({.name = "open-put",
+    RETURN_IF_ERROR(runner_.Run({.name = row,
                                  .passes = kRuns,
                                  .prepare = prepare,
                                  .pass = Timed(1, put)}));
-    const uint64_t written =
-        CountWrittenBytes(options_.directory).bytes - before;
-    if (written > 0) {
-      runner_.Set("open-put-written", static_cast<double>(written) / kRuns);
-    }
+    written_bytes_ = WrittenSince(before) / kRuns;
     return Status::Ok();
   }
 
   // Leaves the store one edit ahead of edited_.
-  Status MeasureOldReads() {
+  Status MeasureOldReads(const std::string& row) {
     const std::unique_ptr<StoreReader> old = store_->NewHistoryReader();
     if (old == nullptr) return Status::Ok();
-    monitor_->Show("get-old");
+    monitor_->Show(row);
     RETURN_IF_ERROR(EditAll(1, /*compacts=*/false));
     for (auto& [key, value] : edited_.all) --value[value.size() / 2];
     RETURN_IF_ERROR(AwaitQuiet(options_.directory, *monitor_).status());
@@ -283,11 +312,15 @@ class RecordsSuite {
     of_edited.records = &edited_;
     ASSIGN_OR_RETURN(const double seconds,
                      TimeRepeatedGets(of_edited, old.get()));
-    runner_.Set("get-old", seconds);
+    runner_.Set(row, seconds);
     return Status::Ok();
   }
 
-  Status MeasureQueue() {
+  Status MeasureQueue(const std::string& row) {
+    return WithEmptyStore([&] { return TimeQueue(row); });
+  }
+
+  Status TimeQueue(const std::string& row) {
     ASSIGN_OR_RETURN(const auto reader, store_->NewReader());
     const uint64_t jobs = std::min<uint64_t>(kMaxJobs, order_.size());
     const uint64_t waiting = std::min(kWaitingJobs, jobs);
@@ -303,7 +336,7 @@ class RecordsSuite {
       RETURN_IF_ERROR(write(job, /*erase=*/false));
     }
     ValueSink sink;
-    RETURN_IF_ERROR(Time("queue", jobs, [&] {
+    RETURN_IF_ERROR(Time(row, jobs, [&] {
       for (uint64_t job = 0; job < jobs; ++job) {
         RETURN_IF_ERROR(write(job + waiting, /*erase=*/false));
         RETURN_IF_ERROR(sink.AddRange(reader.get(), JobKey(job), 1));
@@ -334,8 +367,13 @@ class RecordsSuite {
     return Status::Ok();
   }
 
-  Status MeasureSyncedPuts(const std::string& row, uint64_t writers) {
-    if (!Wants(row)) return Status::Ok();
+  template <uint64_t kWriters>
+  Status SyncedPuts(const std::string& row) {
+    return TimeSyncedPuts(row, kWriters);
+  }
+
+  Status TimeSyncedPuts(const std::string& row, uint64_t writers) {
+    options_.sync = true;
     monitor_->Show(row);
     const auto end =
         std::min<uint64_t>(writers * kMaxSyncedPutsPerWriter, order_.size());
@@ -358,21 +396,24 @@ class RecordsSuite {
     });
   }
 
-  // Each is in the column of the engine that it limits.
-  Status MeasureFloors() {
+  // Each floor is in the column of the engine that it limits.
+  Status MeasureReadFloor(const std::string& row) {
+    if (round_.engine != "strata") return Status::Ok();
     const StoredRecords records(round_.records);
-    if (round_.engine == "strata" && Wants("read-floor")) {
-      const std::string path = JoinPath(options_.directory, "floor");
-      RETURN_IF_ERROR(WriteBareRecords(records, path));
-      ASSIGN_OR_RETURN(const double seconds,
-                       FirstReadFloor(records, path, round_.seed));
-      runner_.Set("read-floor", seconds);
-    }
-    if (round_.engine == "strata-zstd" && Wants("zstd-floor")) {
-      ASSIGN_OR_RETURN(const double seconds,
-                       DecompressionFloor(records, round_.seed));
-      runner_.Set("zstd-floor", seconds);
-    }
+    const std::string path = JoinPath(options_.directory, "floor");
+    RETURN_IF_ERROR(WriteBareRecords(records, path));
+    ASSIGN_OR_RETURN(const double seconds,
+                     FirstReadFloor(records, path, round_.seed));
+    runner_.Set(row, seconds);
+    return Status::Ok();
+  }
+
+  Status MeasureZstdFloor(const std::string& row) {
+    if (round_.engine != "strata-zstd") return Status::Ok();
+    const StoredRecords records(round_.records);
+    ASSIGN_OR_RETURN(const double seconds,
+                     DecompressionFloor(records, round_.seed));
+    runner_.Set(row, seconds);
     return Status::Ok();
   }
 
@@ -384,14 +425,64 @@ class RecordsSuite {
   Random random_;
   std::unique_ptr<Store> store_;
   RowRunner runner_;
+  RecordsReads reads_;
+  // What the last row has written, for the row that reports it.
+  double written_bytes_ = 0;
   std::vector<std::string> notes_;
 };
+
+const RecordsRow RecordsSuite::kRows[] = {
+    {{"get"}, kRepeated, &S::Read<&R::Repeated>},
+    {{"seek"}, kRepeated, &S::Read<&R::Repeated>},
+    {{"scan"}, kRepeated, &S::Read<&R::Repeated>},
+    {{"load"}, kLoad, &S::MeasureLoad},
+    {{"edit"}, kEdit, &S::MeasureEdits},
+    {{"queue"}, kOwnFiles, &S::MeasureQueue},
+    {{"get-old"}, kOld, &S::MeasureOldReads},
+    {{"written", "bytes/byte"}, kEdit, &S::WrittenPerByte, {"edit"}},
+    {{"disk", "bytes/byte"}, kLoad, &S::DiskPerByte},
+    {{"disk-edited", "bytes/byte"}, kEdit, &S::DiskPerByte, {"edit"}},
+    {{"get-first"}, kFirst, &S::Read<&R::First>},
+    {{"seek-first"}, kFirst, &S::Read<&R::First>},
+    {{"scan-first"}, kFirst, &S::Read<&R::First>},
+    {{"get-read-only"}, kFirst, &S::Read<&R::ReadOnly>},
+    {{"seek-read-only"}, kFirst, &S::Read<&R::ReadOnly>},
+    {{"scan-read-only"}, kFirst, &S::Read<&R::ReadOnly>},
+    {{"get-shared"}, kFirst, &S::Read<&R::Shared>},
+    {{"seek-shared"}, kFirst, &S::Read<&R::Shared>},
+    {{"scan-shared"}, kFirst, &S::Read<&R::Shared>},
+    {{"get-disk"}, kFromDisk, &S::Read<&R::FromDisk>},
+    {{"seek-disk"}, kFromDisk, &S::Read<&R::FromDisk>},
+    {{"range-disk"}, kFromDisk, &S::Read<&R::FromDisk>},
+    {{"scan-disk"}, kFromDisk, &S::Read<&R::FromDisk>},
+    {{"get-disk-bytes", "KiB"}, kFromDisk, nullptr, {"get-disk"}},
+    {{"seek-disk-bytes", "KiB"}, kFromDisk, nullptr, {"seek-disk"}},
+    {{"range-disk-bytes", "KiB"}, kFromDisk, nullptr, {"range-disk"}},
+    {{"scan-disk-bytes", "KiB"}, kFromDisk, nullptr, {"scan-disk"}},
+    {{"get-evicted"}, kEvicted, &S::Read<&R::Evicted>},
+    {{"reopen", "ms"}, kReopen, &S::Read<&R::Reopen>},
+    {{"open-disk", "ms"}, kEvicted, &S::Read<&R::OpenFromDisk>},
+    {{"open-put", "ms"}, kEdit, &S::MeasureShortRuns, {"edit"}},
+    {{"open-put-written", "KiB"}, kEdit, &S::Written, {"open-put"}},
+    {{"memory", "MiB"},
+     kRepeated,
+     &S::Read<&R::Memory>,
+     {"get", "seek", "scan"}},
+    {{"put-sync"}, kOwnFiles, &S::SyncedPuts<1>},
+    {{"put-sync-8"}, kOwnFiles, &S::SyncedPuts<8>},
+    {{"read-floor", "µs", Better::kNeither}, kOwnFiles, &S::MeasureReadFloor},
+    {{"zstd-floor", "µs", Better::kNeither}, kOwnFiles, &S::MeasureZstdFloor},
+};
+
+std::span<const RecordsRow> RecordsSuite::Table() { return kRows; }
 
 }  // namespace
 
 Status ValidateRecordsRows(const std::vector<std::string>& rows) {
   std::vector<std::string> known;
-  for (const ListedRow& row : kRecordsRows) known.emplace_back(row.name);
+  for (const RecordsRow& row : RecordsSuite::Table()) {
+    known.emplace_back(row.listed.name);
+  }
   known.insert(known.end(), {"all", LowMemorySuite::kRows});
   if (rows.empty()) return InvalidArgumentError("name a row");
   if (rows.size() > 1 && std::ranges::count(rows, known.back()) > 0) {
