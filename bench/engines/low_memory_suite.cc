@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <vector>
 
 #include "base/env.h"
 #include "base/format.h"
@@ -14,22 +13,11 @@
 #include "bench/measure/memory_limit.h"
 #include "bench/measure/process_stat.h"
 #include "bench/measure/row_runner.h"
-#include "bench/measure/statistics.h"
 #include "bench/workloads/distributions.h"
 
 namespace strata::bench {
 namespace {
 
-constexpr ListedRow kLowMemoryRows[] = {
-    {"get-uniform"},
-    {"get-uniform-bytes", "KiB"},
-    {"get-skewed"},
-    {"get-skewed-bytes", "KiB"},
-    {"range", "ms"},
-    {"range-bytes", "KiB"},
-    {"range-floor", "ms", Better::kNeither},
-    {"files", "MiB"},
-};
 constexpr uint64_t kDataPerMemory = 4;
 
 uint64_t RangeRows(const StoredRecords& records) {
@@ -60,15 +48,20 @@ Status ReadWithinLimit(const RecordsRound& round, const StoredRecords& records,
   const double full = BytesReadFromDisk() + static_cast<double>(limit_bytes);
   ASSIGN_OR_RETURN(const auto store, OpenStore(round.engine, round.options));
   ASSIGN_OR_RETURN(const auto reader, store->NewReader());
-  const auto pass = [&](const std::string& row, uint64_t calls, uint64_t rows,
+  // A pass without a unit is not recorded.
+  const auto pass = [&](const std::string& row, const char* unit,
+                        uint64_t calls, uint64_t rows,
                         const std::function<uint64_t(uint64_t)>& first) {
     round.monitor->Show(row);
     PreparedReads reads(&records, calls, rows, first);
     const double before = BytesReadFromDisk();
     ASSIGN_OR_RETURN(const ReadCost cost,
                      reads.Run(reader.get(), round.row_limit));
-    runner->Set(row, cost.seconds / cost.calls);
-    runner->Set(row + "-bytes", (BytesReadFromDisk() - before) / cost.calls);
+    if (unit != nullptr) {
+      runner->Set(row, cost.seconds / cost.calls, unit);
+      runner->Set(row + "-bytes", (BytesReadFromDisk() - before) / cost.calls,
+                  "KiB");
+    }
     return round.monitor->CheckInterrupt();
   };
   const uint64_t size = records.size(), rows = RangeRows(records);
@@ -81,27 +74,31 @@ Status ReadWithinLimit(const RecordsRound& round, const StoredRecords& records,
     return by_rank(ranks.Next(size, &random));
   };
   for (int i = 0; i < kMaxWarmUps && BytesReadFromDisk() < full; ++i) {
-    RETURN_IF_ERROR(pass("warm-up", kGets, kGet, uniform));
+    RETURN_IF_ERROR(pass("warm-up", nullptr, kGets, kGet, uniform));
   }
-  RETURN_IF_ERROR(pass("get-uniform", kGets, kGet, uniform));
-  RETURN_IF_ERROR(pass("warm-up", kGets, kGet, skewed));
-  RETURN_IF_ERROR(pass("get-skewed", kGets, kGet, skewed));
-  return pass("range", kRanges, rows,
+  RETURN_IF_ERROR(pass("get-uniform", "µs", kGets, kGet, uniform));
+  RETURN_IF_ERROR(pass("warm-up", nullptr, kGets, kGet, skewed));
+  RETURN_IF_ERROR(pass("get-skewed", "µs", kGets, kGet, skewed));
+  return pass("range", "ms", kRanges, rows,
               [&](uint64_t) { return random.Below(size - rows + 1); });
 }
 
 StatusOr<double> RangeFloor(const StoredRecords& records,
-                            const std::string& path, uint64_t seed) {
+                            const std::string& path, uint64_t seed,
+                            const Monitor& monitor) {
   if (!Env::Posix()->Exists(path)) {
     RETURN_IF_ERROR(WriteBareRecords(records, path));
   }
   Random seeds(seed);
-  std::vector<double> times(3);
-  for (double& time : times) {
-    ASSIGN_OR_RETURN(time, RandomPagesFloor(path, RangeRows(records),
-                                            records.row_bytes(), seeds.Next()));
-  }
-  return Median(times);
+  const TimedPass pass = [&]() -> StatusOr<MeanCost> {
+    ASSIGN_OR_RETURN(const double seconds,
+                     RandomPagesFloor(path, RangeRows(records),
+                                      records.row_bytes(), seeds.Next()));
+    return MeanCost{.seconds = seconds};
+  };
+  ASSIGN_OR_RETURN(const MeanCost median,
+                   MedianCost({.passes = 3, .pass = pass}, monitor));
+  return median.seconds;
 }
 
 }  // namespace
@@ -163,10 +160,11 @@ StatusOr<Measurement> LowMemorySuite::Run(RecordsRound round) const {
   ASSIGN_OR_RETURN(
       const double floor_seconds,
       RangeFloor(records, floor_path,
-                 round.seed + std::hash<std::string>()(round.engine)));
-  runner.Set("range-floor", floor_seconds);
-  runner.Set("files", static_cast<double>(AllocatedBytes(directory)));
-  result.metrics = runner.ListedMetrics(kLowMemoryRows);
+                 round.seed + std::hash<std::string>()(round.engine),
+                 *round.monitor));
+  runner.Set("range-floor", floor_seconds, "ms", Better::kNeither);
+  runner.Set("files", static_cast<double>(AllocatedBytes(directory)), "MiB");
+  result.metrics = runner.Metrics();
   return result;
 }
 

@@ -2,6 +2,7 @@
 
 #include <malloc.h>
 
+#include <iomanip>
 #include <sstream>
 #include <string_view>
 #include <utility>
@@ -65,9 +66,15 @@ void RowRunner::Set(const std::string& row, double value, const char* unit,
 
 Status RowRunner::SetInChild(const std::function<Status()>& work,
                              const std::string& cgroup, uint64_t limit_bytes) {
+  const size_t known = recorded_.size();
   const auto child = [&]() -> StatusOr<std::string> {
     RETURN_IF_ERROR(work());
     std::ostringstream out;
+    out << recorded_.size() - known << '\n';
+    for (const Metric& row : std::span(recorded_).subspan(known)) {
+      out << row.name << ' ' << std::quoted(row.unit) << ' ' << row.value << ' '
+          << static_cast<int>(row.better) << '\n';
+    }
     for (const auto& [row, value] : values_) out << row << ' ' << value << '\n';
     return out.str();
   };
@@ -77,6 +84,13 @@ Status RowRunner::SetInChild(const std::function<Status()>& work,
                                   : RunWithMemoryLimit(cgroup, limit_bytes,
                                                        child, *monitor_));
   std::istringstream in(lines);
+  size_t added = 0;
+  for (in >> added; added > 0; --added) {
+    Metric& row = recorded_.emplace_back();
+    int better = 0;
+    in >> row.name >> std::quoted(row.unit) >> row.value >> better;
+    row.better = static_cast<Better>(better);
+  }
   for (std::string row; in >> row;) in >> values_[row];
   return monitor_->CheckInterrupt();
 }

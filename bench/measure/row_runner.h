@@ -58,9 +58,9 @@ class RowRunner {
   // Records a result that the caller has measured, in seconds or bytes.
   void Set(const std::string& row, double value, const char* unit = "µs",
            Better better = Better::kLower);
-  // Runs `work` in a forked process, and keeps what it records there for
-  // ListedMetrics. With a `cgroup`, as RunWithMemoryLimit does.
-  // REQUIRES: this process has no other thread
+  // Runs `work` in a forked process, and keeps what it records there. With a
+  // `cgroup`, as RunWithMemoryLimit does. REQUIRES: this process has no other
+  // thread
   Status SetInChild(const std::function<Status()>& work,
                     const std::string& cgroup = "", uint64_t limit_bytes = 0);
 

@@ -59,5 +59,24 @@ TEST(RowRunnerTest, MakesOnePassWithoutTimeAndStopsAtAnError) {
   EXPECT_EQ(runner.Metrics().size(), 1U);
 }
 
+TEST(RowRunnerTest, KeepsTheRowsOfAChildInOrderWithTheirUnits) {
+  Monitor monitor;
+  RowRunner runner(&monitor);
+  runner.Set("before", 1);
+  const auto work = [&] {
+    runner.Set("size", 2048, "KiB", Better::kNeither);
+    runner.Set("count", 3, "");
+    return Status::Ok();
+  };
+  ASSERT_EQ(runner.SetInChild(work), Status::Ok());
+  const std::vector<Metric> rows = runner.Metrics();
+  ASSERT_EQ(rows.size(), 3U);
+  EXPECT_EQ(rows[1].name, "size");
+  EXPECT_EQ(rows[1].unit, "KiB");
+  EXPECT_EQ(rows[1].value, 2);
+  EXPECT_EQ(rows[1].better, Better::kNeither);
+  EXPECT_EQ(rows[2].value, 3);
+}
+
 }  // namespace
 }  // namespace strata::bench
