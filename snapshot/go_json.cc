@@ -1,24 +1,11 @@
 #include "snapshot/go_json.h"
 
-#include <algorithm>
 #include <map>
 #include <string_view>
 #include <utility>
 
-#include "base/json/json.h"
-
 namespace strata::snapshot {
 namespace {
-
-// These characters occur only inside JSON strings.
-constexpr std::pair<std::string_view, std::string_view> kEscapes[] = {
-    {"<", "\\u003c"},
-    {">", "\\u003e"},
-    {"&", "\\u0026"},
-    {"\xe2\x80\xa8", "\\u2028"},
-    {"\xe2\x80\xa9", "\\u2029"},
-};
-constexpr const char* kFirst = "<>&\xe2";  // their first bytes
 
 constexpr size_t kMaxJsonDepth = 10000;  // as in Go
 
@@ -119,29 +106,6 @@ ParsedJson::ParsedJson(std::string_view text, bool skip_arrays) : ParsedJson() {
 }
 
 ParsedJson::~ParsedJson() { Dismantle(&root_); }
-
-std::string DumpLikeGo(const OrderedJson& json) {
-  const std::string plain = DumpJson(json);
-  std::string out;
-  out.reserve(plain.size());
-  for (size_t at = 0; at < plain.size();) {
-    const size_t special =
-        std::min(plain.find_first_of(kFirst, at), plain.size());
-    out.append(plain, at, special - at);
-    at = special;
-    const std::string_view rest = std::string_view(plain).substr(at);
-    if (rest.empty()) break;
-    size_t taken = 0;
-    for (const auto& [from, to] : kEscapes) {
-      if (!rest.starts_with(from)) continue;
-      out += to;
-      taken = from.size();
-    }
-    if (taken == 0) out += rest[0];
-    at += std::max<size_t>(taken, 1);
-  }
-  return out;
-}
 
 const OrderedJson* FindField(const OrderedJson& json, const char* name) {
   if (!json.is_object()) return nullptr;

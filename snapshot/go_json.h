@@ -5,10 +5,12 @@
 #include <string_view>
 #include <vector>
 
+#include "base/json/writer.h"
+
 // Helpers for compatibility with Go's JSON, as etcd uses it. They never throw.
 namespace strata::snapshot {
 
-// Fields in the order they were added, as Go writes a struct.
+// Keeps the fields in the order of the text.
 using OrderedJson = nlohmann::ordered_json;
 
 // A parsed document; null if the text is not JSON. The library's own values
@@ -28,8 +30,10 @@ class ParsedJson {
   OrderedJson root_;
 };
 
-// As Go's encoding/json prints it: compact, with < > & escaped.
-std::string DumpLikeGo(const OrderedJson& json);
+// The writer of the JSON that members store and send to each other.
+inline JsonWriter MemberJsonWriter() {
+  return JsonWriter(JsonWriter::Escape::kAsGo, JsonWriter::Invalid::kReplaced);
+}
 
 // Returns the field `name`; null if it is missing or null, or if `json` is not
 // an object.

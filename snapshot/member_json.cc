@@ -3,37 +3,46 @@
 namespace strata::snapshot {
 namespace {
 
-// Writes an object as text. A reader's Refresh encodes these, and must not
-// destroy one of the library's containers; see ParsedJson.
-class ObjectText {
- public:
-  template <typename T>
-  void Add(const char* name, const T& value) {
-    text_.append(text_.empty() ? "\"" : ",\"").append(name).append("\":");
-    text_ += Encode(value);
-  }
-  template <typename T>
-  void AddUnlessEmpty(const char* name, const T& value) {
-    if (!value.empty()) Add(name, value);
-  }
-  std::string Finish() const { return "{" + text_ + "}"; }
+JsonWriter BeginObject() {
+  JsonWriter json = MemberJsonWriter();
+  json.Begin('{');
+  return json;
+}
 
- private:
-  static std::string Encode(const OrderedJson& scalar) {
-    return DumpLikeGo(scalar);
-  }
-  static std::string Encode(MemberId id) { return std::to_string(id.value()); }
+std::string EndObject(JsonWriter* json) {
+  json->End('}');
+  return json->Take();
+}
+
+void AddUrls(const char* name, const std::vector<std::string>& urls,
+             JsonWriter* json) {
   // A Go slice that was never set is null.
-  template <typename T>
-  static std::string Encode(const std::vector<T>& values) {
-    std::string text;
-    for (const T& value : values)
-      text.append(text.empty() ? "[" : ",").append(Encode(value));
-    return text.empty() ? "null" : text + "]";
-  }
+  if (urls.empty()) return json->Name(name).AddNull();
+  json->Name(name).Begin('[');
+  for (const std::string& url : urls) json->Add(url);
+  json->End(']');
+}
 
-  std::string text_;
-};
+void AddIdsUnlessEmpty(const char* name, const std::vector<MemberId>& ids,
+                       JsonWriter* json) {
+  if (ids.empty()) return;
+  json->Name(name).Begin('[');
+  for (const MemberId id : ids) json->Add(id.value());
+  json->End(']');
+}
+
+void AddRaftAttributes(const MemberRecord& member, JsonWriter* json) {
+  AddUrls("peerURLs", member.peer_urls, json);
+  if (member.is_learner) json->Name("isLearner").Add(true);
+  if (member.becomes_voter) json->Name("becomesVoter").Add(true);
+}
+
+void AddAttributes(const std::string& name,
+                   const std::vector<std::string>& client_urls,
+                   JsonWriter* json) {
+  if (!name.empty()) json->Name("name").Add(name);
+  if (!client_urls.empty()) AddUrls("clientURLs", client_urls, json);
+}
 
 bool ReadIds(const OrderedJson& json, const char* name,
              std::vector<MemberId>* ids) {
@@ -48,19 +57,6 @@ bool ReadIds(const OrderedJson& json, const char* name,
 }
 
 }  // namespace
-
-void AddRaftAttributes(const MemberRecord& member, OrderedJson* json) {
-  // A Go slice that was never set is null.
-  (*json)["peerURLs"] =
-      member.peer_urls.empty() ? OrderedJson() : OrderedJson(member.peer_urls);
-  if (member.is_learner) (*json)["isLearner"] = true;
-  if (member.becomes_voter) (*json)["becomesVoter"] = true;
-}
-
-void AddAttributes(const MemberRecord& member, OrderedJson* json) {
-  if (!member.name.empty()) (*json)["name"] = member.name;
-  if (!member.client_urls.empty()) (*json)["clientURLs"] = member.client_urls;
-}
 
 Status ReadMemberFields(const OrderedJson& json, MemberRecord* member) {
   const OrderedJson* id = FindField(json, "id");
@@ -81,32 +77,34 @@ Status ReadMemberFields(const OrderedJson& json, MemberRecord* member) {
 }
 
 std::string EncodeMemberJson(const MemberRecord& member) {
-  ObjectText json;
-  json.Add("id", member.id);
-  json.Add("peerURLs", member.peer_urls);
-  if (member.is_learner) json.Add("isLearner", true);
-  if (member.becomes_voter) json.Add("becomesVoter", true);
-  json.AddUnlessEmpty("name", member.name);
-  json.AddUnlessEmpty("clientURLs", member.client_urls);
-  return json.Finish();
+  JsonWriter json = BeginObject();
+  json.Name("id").Add(member.id.value());
+  AddRaftAttributes(member, &json);
+  AddAttributes(member.name, member.client_urls, &json);
+  return EndObject(&json);
+}
+
+std::string EncodeRaftAttributesJson(const MemberRecord& member) {
+  JsonWriter json = BeginObject();
+  AddRaftAttributes(member, &json);
+  return EndObject(&json);
 }
 
 std::string EncodeAttributesJson(const std::string& name,
                                  const std::vector<std::string>& client_urls) {
-  ObjectText json;
-  json.AddUnlessEmpty("name", name);
-  json.AddUnlessEmpty("clientURLs", client_urls);
-  return json.Finish();
+  JsonWriter json = BeginObject();
+  AddAttributes(name, client_urls, &json);
+  return EndObject(&json);
 }
 
 std::string EncodeConfStateJson(const raft::ConfState& state) {
-  ObjectText json;
-  json.AddUnlessEmpty("voters", state.voters);
-  json.AddUnlessEmpty("learners", state.learners);
-  json.AddUnlessEmpty("voters_outgoing", state.voters_outgoing);
-  json.AddUnlessEmpty("learners_next", state.learners_next);
-  json.Add("auto_leave", state.auto_leave);
-  return json.Finish();
+  JsonWriter json = BeginObject();
+  AddIdsUnlessEmpty("voters", state.voters, &json);
+  AddIdsUnlessEmpty("learners", state.learners, &json);
+  AddIdsUnlessEmpty("voters_outgoing", state.voters_outgoing, &json);
+  AddIdsUnlessEmpty("learners_next", state.learners_next, &json);
+  json.Name("auto_leave").Add(state.auto_leave);
+  return EndObject(&json);
 }
 
 StatusOr<raft::ConfState> DecodeConfStateJson(std::string_view text) {

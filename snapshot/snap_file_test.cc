@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/bytes.h"
+#include "base/json/json.h"
 #include "snapshot/go_json.h"
 
 namespace strata::snapshot {
@@ -180,8 +181,21 @@ TEST(ParsedJsonTest, ManyFieldsKeepTheirOrderAndLastValue) {
   }
   const ParsedJson json(text + R"(,"z":3})");
   ASSERT_EQ((*json).size(), kFields);
-  EXPECT_EQ(DumpLikeGo((*json).front()), "3");
-  EXPECT_EQ(DumpLikeGo((*json).at("inner")), R"({"z":2})");
+  EXPECT_EQ(DumpJson((*json).front()), "3");
+  EXPECT_EQ(DumpJson((*json).at("inner")), R"({"z":2})");
+}
+
+TEST(MemberJsonWriterTest, ReplacesInvalidUtf8AsDumpJsonDoes) {
+  // The edges of the ranges that first and later bytes may have.
+  const std::string bytes =
+      "a\x7f\x80\x8f\x90\x9f\xa0\xbf\xc1\xc2\xe0\xed\xef\xf0\xf4\xf5";
+  for (size_t choice = 0; choice < 1 << 16; ++choice) {
+    std::string text;
+    for (size_t rest = choice; rest > 0; rest /= 16) text += bytes[rest % 16];
+    JsonWriter json = MemberJsonWriter();
+    json.Add(text);
+    ASSERT_EQ(json.Take(), DumpJson(OrderedJson(text))) << Printable(text);
+  }
 }
 
 }  // namespace

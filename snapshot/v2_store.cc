@@ -1,6 +1,8 @@
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/format.h"
@@ -27,81 +29,100 @@ class TreeWriter {
   // Creates `path` and its parent directories. Each new node increments the
   // store's index.
   void AddValue(const std::string& path, const std::string& value) {
-    OrderedJson* node = Descend(path);
-    (*node)["Value"] = value;
-    (*node)["Children"] = nullptr;
-    (*node)["CreatedIndex"] = ++clock_;
-    (*node)["ModifiedIndex"] = clock_;
+    Node* const node = Descend(path);
+    node->value = value;
+    node->index = ++clock_;
   }
   void AddDirectory(const std::string& path) { Descend(path); }
 
   uint64_t clock() const { return clock_; }
-  OrderedJson Take() { return std::move(root_); }
+  void Write(JsonWriter* json) const { Write(root_, json); }
 
  private:
-  OrderedJson NewNode(std::string path) const {
-    OrderedJson node = OrderedJson::object();
-    node["Path"] = std::move(path);
-    node["CreatedIndex"] = clock_;
-    node["ModifiedIndex"] = clock_;
-    node["ExpireTime"] = "0001-01-01T00:00:00Z";  // never
-    node["Value"] = "";
-    node["Children"] = OrderedJson::object();
-    return node;
-  }
+  struct Node {
+    std::string path;
+    uint64_t index;
+    std::optional<std::string> value;  // none for a directory
+    std::vector<Node> children;
+  };
 
-  OrderedJson* Descend(const std::string& path) {
-    OrderedJson* node = &root_;
+  Node* Descend(const std::string& path) {
+    Node* node = &root_;
     for (size_t begin = 1; begin < path.size();) {
       const size_t end = std::min(path.find('/', begin), path.size());
-      OrderedJson& children = (*node)["Children"];
-      const std::string name = path.substr(begin, end - begin);
-      if (!children.contains(name)) {
-        children[name] = NewNode(path.substr(0, end));
-      }
-      node = &children[name];
+      const std::string part = path.substr(0, end);
+      std::vector<Node>& children = node->children;
+      auto child = std::ranges::find(children, part, &Node::path);
+      if (child == children.end())
+        child = children.insert(child, Node{part, clock_, {}, {}});
+      node = &*child;
       begin = end + 1;
     }
     return node;
   }
 
+  // The tree has at most five levels.
+  // NOLINTNEXTLINE(misc-no-recursion)
+  static void Write(const Node& node, JsonWriter* json) {
+    json->Begin('{');
+    json->Name("Path").Add(node.path);
+    json->Name("CreatedIndex").Add(node.index);
+    json->Name("ModifiedIndex").Add(node.index);
+    json->Name("ExpireTime").Add("0001-01-01T00:00:00Z");  // never
+    json->Name("Value").Add(node.value.value_or(""));
+    if (node.value) {
+      json->Name("Children").AddNull();
+    } else {
+      json->Name("Children").Begin('{');
+      for (const Node& child : node.children) {
+        json->Name(child.path.substr(child.path.rfind('/') + 1));
+        Write(child, json);
+      }
+      json->End('}');
+    }
+    json->End('}');
+  }
+
   uint64_t clock_ = 0;
-  OrderedJson root_ = NewNode("/");
+  Node root_ = {"/", 0, {}, {}};
 };
 
 void AddMember(const MemberRecord& member, TreeWriter* tree) {
   const std::string path = "/0/members/" + HexId(member.id.value());
-  OrderedJson raft_attributes = OrderedJson::object();
-  AddRaftAttributes(member, &raft_attributes);
   if (!member.name.empty() || !member.client_urls.empty()) {
-    OrderedJson attributes = OrderedJson::object();
-    AddAttributes(member, &attributes);
-    tree->AddValue(path + "/attributes", DumpLikeGo(attributes));
+    tree->AddValue(path + "/attributes",
+                   EncodeAttributesJson(member.name, member.client_urls));
   }
-  tree->AddValue(path + "/raftAttributes", DumpLikeGo(raft_attributes));
+  tree->AddValue(path + "/raftAttributes", EncodeRaftAttributesJson(member));
 }
 
 // The store's event history: a ring of a thousand empty slots.
-std::string EmptyHistory() {
-  std::string json = R"({"EventHistory":{"Queue":{"Events":[null)";
-  for (int i = 1; i < kEventCapacity; ++i) json += ",null";
-  json += R"(],"Size":0,"Front":0,"Back":0,"Capacity":)";
-  json += std::to_string(kEventCapacity);
-  json += R"(},"StartIndex":0,"LastIndex":0}})";
-  return json;
+void AddEmptyHistory(JsonWriter* json) {
+  json->Begin('{');
+  json->Name("EventHistory").Begin('{');
+  json->Name("Queue").Begin('{');
+  json->Name("Events").Begin('[');
+  for (int i = 0; i < kEventCapacity; ++i) json->AddNull();
+  json->End(']');
+  for (const char* name : {"Size", "Front", "Back"}) json->Name(name).Add(0);
+  json->Name("Capacity").Add(kEventCapacity);
+  json->End('}');
+  for (const char* name : {"StartIndex", "LastIndex"}) json->Name(name).Add(0);
+  json->End('}');
+  json->End('}');
 }
 
-OrderedJson EmptyStats() {
-  OrderedJson stats = OrderedJson::object();
+void AddEmptyStats(JsonWriter* json) {
+  json->Begin('{');
   for (const char* name :
        {"getsSuccess", "getsFail", "setsSuccess", "setsFail", "deleteSuccess",
         "deleteFail", "updateSuccess", "updateFail", "createSuccess",
         "createFail", "compareAndSwapSuccess", "compareAndSwapFail",
         "compareAndDeleteSuccess", "compareAndDeleteFail", "expireCount",
         "watchers"}) {
-    stats[name] = 0;
+    json->Name(name).Add(0);
   }
-  return stats;
+  json->End('}');
 }
 
 }  // namespace
@@ -117,12 +138,15 @@ std::string EncodeV2Store(const Membership& membership, LogIndex index) {
     tree.AddValue("/0/version", membership.cluster_version);
   }
   tree.AddDirectory("/1");
-  const uint64_t index_now = std::max(tree.clock(), index.value());
-  return "{\"Root\":" + DumpLikeGo(tree.Take()) +
-         ",\"WatcherHub\":" + EmptyHistory() +
-         ",\"CurrentIndex\":" + std::to_string(index_now) +
-         ",\"Stats\":" + DumpLikeGo(EmptyStats()) +
-         ",\"CurrentVersion\":" + std::to_string(kStoreVersion) + "}";
+  JsonWriter json = MemberJsonWriter();
+  json.Begin('{');
+  tree.Write(&json.Name("Root"));
+  AddEmptyHistory(&json.Name("WatcherHub"));
+  json.Name("CurrentIndex").Add(std::max(tree.clock(), index.value()));
+  AddEmptyStats(&json.Name("Stats"));
+  json.Name("CurrentVersion").Add(kStoreVersion);
+  json.End('}');
+  return json.Take();
 }
 
 namespace {

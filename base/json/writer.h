@@ -13,15 +13,21 @@ class JsonWriter {
  public:
   enum class Escape {
     kNeeded,  // the escapes that JSON requires
-    kAsGo,    // '<', '>', '&' and the line ends of Unicode too
+    kHtml,    // '<', '>' and '&' too
+    kAsGo,    // and also the line ends of Unicode
   };
-  explicit JsonWriter(Escape escape) : escape_(escape) {}
+  // What invalid UTF-8 becomes.
+  enum class Invalid {
+    kEscaped,   // the escape of U+FFFD for each byte, as in Go
+    kReplaced,  // U+FFFD itself for each broken character, as in DumpJson
+  };
+  explicit JsonWriter(Escape escape, Invalid invalid = Invalid::kEscaped)
+      : escape_(escape), invalid_(invalid) {}
 
   void Begin(char bracket) { AddRaw({&bracket, 1}); }  // '{' or '['
   void End(char bracket) { text_ += bracket; }         // '}' or ']'
   JsonWriter& Name(std::string_view name);
 
-  // Invalid UTF-8 becomes U+FFFD.
   void Add(std::string_view text) { AddString(text); }
   void Add(const char* text) { AddString(text); }
   void Add(bool value) { AddRaw(value ? "true" : "false"); }
@@ -39,6 +45,7 @@ class JsonWriter {
   void AddString(std::string_view text);
 
   const Escape escape_;
+  const Invalid invalid_;
   std::string text_;
 };
 

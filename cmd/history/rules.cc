@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 
@@ -12,7 +11,7 @@
 #include "base/cli/point_in_time.h"
 #include "base/cli/strings.h"
 #include "base/format.h"
-#include "base/json/json.h"
+#include "base/json/writer.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "cmd/history/preset.h"
@@ -296,25 +295,31 @@ line::Outcome RemoveKeepRules(const Session& session, const KeepFlags& flags) {
 }
 
 std::string RulesJson(const KeptPrefixes& rules) {
-  using Json = nlohmann::ordered_json;
-  Json list = Json::array();
+  JsonWriter json(JsonWriter::Escape::kNeeded);
+  json.Begin('[');
   for (const KeptPrefix& kept : rules) {
-    Json age, oldest;
-    if (kept.rule.age != Duration::max())
-      age = std::chrono::ceil<std::chrono::seconds>(kept.rule.age).count();
-    if (kept.oldest_time) oldest = text::UtcTimeText(*kept.oldest_time);
-    list.push_back({{"prefix", EncodeBase64(kept.rule.prefix)},
-                    {"text", Printable(kept.rule.prefix, SIZE_MAX)},
-                    {"age_seconds", age},
-                    {"max_bytes", BudgetOf(kept.rule)},
-                    {"bytes", kept.bytes},
-                    {"versions", kept.versions},
-                    {"oldest_revision", kept.oldest_revision.value()},
-                    {"oldest_time", oldest},
-                    {"cut_short", kept.cut_short},
-                    {"gap", kept.lost}});
+    json.Begin('{');
+    json.Name("prefix").Add(EncodeBase64(kept.rule.prefix));
+    json.Name("text").Add(Printable(kept.rule.prefix, SIZE_MAX));
+    json.Name("age_seconds");
+    if (kept.rule.age == Duration::max()) {
+      json.AddNull();
+    } else {
+      json.Add(std::chrono::ceil<std::chrono::seconds>(kept.rule.age).count());
+    }
+    json.Name("max_bytes").Add(BudgetOf(kept.rule));
+    json.Name("bytes").Add(kept.bytes);
+    json.Name("versions").Add(kept.versions);
+    json.Name("oldest_revision").Add(kept.oldest_revision.value());
+    json.Name("oldest_time");
+    kept.oldest_time ? json.Add(text::UtcTimeText(*kept.oldest_time))
+                     : json.AddNull();
+    json.Name("cut_short").Add(kept.cut_short);
+    json.Name("gap").Add(kept.lost);
+    json.End('}');
   }
-  return DumpJson(list);
+  json.End(']');
+  return json.Take();
 }
 
 std::vector<std::string> RuleColumns() {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/json/json.h"
+#include "base/json/writer.h"
 #include "extras/proxy/cluster/call_settings.h"
 #include "node/proto/rpc.pb.h"
 #include "rpc/locks/long_call.h"
@@ -120,12 +121,19 @@ void Registration::Granted(const StatusOr<std::string>& answer) {
 }
 
 void Registration::Put() {
-  const Json about = {{"name", options_.host_name}};
-  const Json value = {
-      {"Op", 0}, {"Addr", options_.address}, {"Metadata", DumpJson(about)}};
+  JsonWriter json(JsonWriter::Escape::kNeeded, JsonWriter::Invalid::kReplaced);
+  json.Begin('{');
+  json.Name("name").Add(options_.host_name);
+  json.End('}');
+  const std::string about = json.Take();
+  json.Begin('{');
+  json.Name("Addr").Add(options_.address);
+  json.Name("Metadata").Add(about);
+  json.Name("Op").Add(0);
+  json.End('}');
   etcdserverpb::PutRequest request;
   request.set_key(options_.prefix + "/" + options_.address);
-  request.set_value(DumpJson(value));
+  request.set_value(json.Take());
   request.set_lease(lease_);
   channel_->Call(
       "/etcdserverpb.KV/Put", request.SerializeAsString(), SettingsFor(""),

@@ -253,10 +253,12 @@ void Cluster::SetDowngrade(const Downgrade& downgrade, engine::Store* store) {
   const WriterLock lock(&lock_);
   downgrade_ = downgrade;
   if (!downgrade.enabled) downgrade_.target.clear();
-  const snapshot::OrderedJson json = {{"target-version", downgrade_.target},
-                                      {"enabled", downgrade_.enabled}};
-  store->PutRecord(engine::Table::kCluster, kDowngradeKey,
-                   snapshot::DumpLikeGo(json));
+  JsonWriter json = snapshot::MemberJsonWriter();
+  json.Begin('{');
+  json.Name("target-version").Add(downgrade_.target);
+  json.Name("enabled").Add(downgrade_.enabled);
+  json.End('}');
+  store->PutRecord(engine::Table::kCluster, kDowngradeKey, json.Take());
 }
 
 Status Cluster::Restore(const engine::Store& store) {

@@ -2,20 +2,20 @@
 
 #include <string>
 
-#include "rpc/gateway/json_message.h"
+#include "base/json/writer.h"
 #include "rpc/http/text.h"
 
 namespace strata::rpc {
 namespace {
 
-std::string CodeText(Code code) {
-  return std::to_string(static_cast<int>(code));
+JsonWriter ErrorWriter() {
+  return JsonWriter(JsonWriter::Escape::kHtml, JsonWriter::Invalid::kReplaced);
 }
 
 // The error format of the gateway since etcd 3.6.
-std::string CodeAndMessage(const Status& status) {
-  return R"({"code":)" + CodeText(status.code()) + R"(,"message":)" +
-         QuoteJson(status.message()) + "}";
+void AddCodeAndMessage(const Status& status, JsonWriter* json) {
+  json->Name("code").Add(static_cast<int>(status.code()));
+  json->Name("message").Add(status.message());
 }
 
 // Go's text for the status.
@@ -48,12 +48,6 @@ std::string_view HttpStatusText(int status) {
     default:
       return "Internal Server Error";
   }
-}
-
-HttpResponse JsonError(int status, std::string body) {
-  return {.status = status,
-          .headers = {{"Content-Type", "application/json"}},
-          .body = std::move(body)};
 }
 
 }  // namespace
@@ -94,24 +88,37 @@ int HttpStatusOf(Code code) {
 }
 
 HttpResponse GatewayError(const Status& status, Level level) {
-  const int http = HttpStatusOf(status.code());
+  JsonWriter json = ErrorWriter();
+  json.Begin('{');
   if (level.GatewayIsProtoJson()) {
-    return JsonError(http, CodeAndMessage(status));
+    AddCodeAndMessage(status, &json);
+  } else {
+    json.Name("error").Add(status.message());
+    json.Name("message").Add(status.message());
+    json.Name("code").Add(static_cast<int>(status.code()));
   }
-  const std::string text = QuoteJson(status.message());
-  return JsonError(http, R"({"error":)" + text + R"(,"message":)" + text +
-                             R"(,"code":)" + CodeText(status.code()) + "}");
+  json.End('}');
+  return {.status = HttpStatusOf(status.code()),
+          .headers = {{"Content-Type", "application/json"}},
+          .body = json.Take()};
 }
 
 std::string StreamError(const Status& status, Level level) {
+  JsonWriter json = ErrorWriter();
+  json.Begin('{');
+  json.Name("error").Begin('{');
   if (level.GatewayIsProtoJson()) {
-    return R"({"error":)" + CodeAndMessage(status) + "}\n";
+    AddCodeAndMessage(status, &json);
+  } else {
+    const int http = HttpStatusOf(status.code());
+    json.Name("grpc_code").Add(static_cast<int>(status.code()));
+    json.Name("http_code").Add(http);
+    json.Name("message").Add(status.message());
+    json.Name("http_status").Add(HttpStatusText(http));
   }
-  const int http = HttpStatusOf(status.code());
-  return R"({"error":{"grpc_code":)" + CodeText(status.code()) +
-         R"(,"http_code":)" + std::to_string(http) + R"(,"message":)" +
-         QuoteJson(status.message()) + R"(,"http_status":")" +
-         std::string(HttpStatusText(http)) + R"("}})";
+  json.End('}');
+  json.End('}');
+  return json.Take() + (level.GatewayIsProtoJson() ? "\n" : "");
 }
 
 HttpResponse NoSuchPath(Level level) {

@@ -10,14 +10,13 @@
 #include <charconv>
 #include <cstdint>
 #include <memory>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
 #include <utility>
 
 #include "base/base64.h"
 #include "base/format.h"
-#include "base/json/json.h"
+#include "base/json/writer.h"
 #include "base/numbers.h"
 
 namespace strata::rpc {
@@ -247,8 +246,10 @@ Status FieldWriter::ReadEnum(const JsonValue& value) {
     if (named == nullptr) {
       // An unknown enum name is ignored, like an unknown field.
       if (rules_.protojson) return Status::Ok();
-      return InvalidArgumentError(Format("unknown value {} for enum {}",
-                                         QuoteJson(value.text), GoName(type)));
+      JsonWriter quoted(JsonWriter::Escape::kHtml);
+      quoted.Add(value.text);
+      return InvalidArgumentError(
+          Format("unknown value {} for enum {}", quoted.Take(), GoName(type)));
     }
     number = named->number();
   } else {
@@ -377,27 +378,6 @@ StatusOr<std::string> WriteJson(const google::protobuf::Descriptor& type,
     return InternalError("cannot encode the response as JSON");
   }
   return text;
-}
-
-std::string QuoteJson(std::string_view text) {
-  const std::string plain = DumpJson(nlohmann::json(text));
-  std::string quoted;
-  for (const char c : plain) {
-    switch (c) {
-      case '<':
-        quoted += "\\u003c";
-        break;
-      case '>':
-        quoted += "\\u003e";
-        break;
-      case '&':
-        quoted += "\\u0026";
-        break;
-      default:
-        quoted.push_back(c);
-    }
-  }
-  return quoted;
 }
 
 }  // namespace strata::rpc

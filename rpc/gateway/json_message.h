@@ -32,7 +32,4 @@ StatusOr<std::string> WriteJson(const google::protobuf::Message& message);
 StatusOr<std::string> WriteJson(const google::protobuf::Descriptor& type,
                                 std::string_view bytes);
 
-// `text` as a JSON string, in quotes; <, > and & are escaped, as Go does.
-std::string QuoteJson(std::string_view text);
-
 }  // namespace strata::rpc

@@ -32,11 +32,13 @@ StatusOr<snapshot::Membership> DecodeMembersJson(std::string_view json) {
 }
 
 std::string EncodeVersionsJson(const Versions& versions) {
-  snapshot::OrderedJson json = snapshot::OrderedJson::object();
-  json["etcdserver"] = versions.server;
-  json["etcdcluster"] =
-      versions.cluster.empty() ? std::string(kNotDecided) : versions.cluster;
-  return snapshot::DumpLikeGo(json);
+  JsonWriter json = snapshot::MemberJsonWriter();
+  json.Begin('{');
+  json.Name("etcdserver").Add(versions.server);
+  json.Name("etcdcluster")
+      .Add(versions.cluster.empty() ? kNotDecided : versions.cluster);
+  json.End('}');
+  return json.Take();
 }
 
 StatusOr<Versions> DecodeVersionsJson(std::string_view text) {

@@ -17,38 +17,43 @@ namespace strata::node::rejoin {
 
 class FieldWriter {
  public:
+  FieldWriter() { json_.Begin('{'); }
+
   template <typename T>
   void operator()(const char* name, const T* value) {
-    json_[name] = ToJson(*value);
+    json_.Name(name);
+    Add(*value);
   }
-  std::string Text() const { return snapshot::DumpLikeGo(json_); }
+  // Call it once, after the last field.
+  std::string Text() {
+    json_.End('}');
+    return json_.Take();
+  }
 
  private:
-  using Json = snapshot::OrderedJson;
-
-  static Json ToJson(bool value) { return value; }
-  static Json ToJson(uint64_t value) { return value; }
-  static Json ToJson(const std::string& value) { return value; }
-  static Json ToJson(MemberId id) { return id.value(); }
-  static Json ToJson(ClusterId id) { return id.value(); }
-  static Json ToJson(const std::optional<Level>& level) {
-    return level ? level->ToString() : "";
+  void Add(bool value) { json_.Add(value); }
+  void Add(uint64_t value) { json_.Add(value); }
+  void Add(const std::string& value) { json_.Add(value); }
+  void Add(MemberId id) { json_.Add(id.value()); }
+  void Add(ClusterId id) { json_.Add(id.value()); }
+  void Add(const std::optional<Level>& level) {
+    json_.Add(level ? level->ToString() : "");
   }
-  static Json ToJson(const snapshot::MemberRecord& member) {
-    return snapshot::EncodeMemberJson(member);
+  void Add(const snapshot::MemberRecord& member) {
+    json_.Add(snapshot::EncodeMemberJson(member));
   }
   template <typename T>
-  static Json ToJson(const std::vector<T>& values) {
-    Json list = Json::array();
-    for (const T& value : values) list.push_back(ToJson(value));
-    return list;
+  void Add(const std::vector<T>& values) {
+    json_.Begin('[');
+    for (const T& value : values) Add(value);
+    json_.End(']');
   }
   template <typename T>
-  static Json ToJson(const std::optional<T>& value) {
-    return value ? ToJson(value->ToNumbers()) : Json::array();
+  void Add(const std::optional<T>& value) {
+    Add(value ? value->ToNumbers() : std::vector<uint64_t>());
   }
 
-  Json json_ = Json::object();
+  JsonWriter json_ = snapshot::MemberJsonWriter();
 };
 
 // A missing field keeps its value.
