@@ -6,7 +6,7 @@ namespace strata::text {
 
 std::vector<std::string> AlignColumns(
     const std::vector<std::vector<std::string>>& rows,
-    std::string_view alignment, size_t (*width_of)(std::string_view)) {
+    std::string_view alignment, WidthOf width_of) {
   std::vector<size_t> widths(alignment.size());
   for (const std::vector<std::string>& row : rows) {
     for (size_t i = 0; i < row.size(); ++i)
@@ -25,6 +25,10 @@ std::vector<std::string> AlignColumns(
     }
   }
   return lines;
+}
+
+std::string PadRight(std::string_view cell, size_t width, WidthOf width_of) {
+  return std::string(cell).append(width - std::min(width, width_of(cell)), ' ');
 }
 
 }  // namespace strata::text

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/cli/columns.h"
 #include "base/cli/parse.h"
 #include "base/cli/strings.h"
 #include "base/format.h"
@@ -40,22 +41,19 @@ std::string Wrapped(const std::string& text, size_t indent) {
 
 using Rows = std::vector<std::pair<std::string, std::string>>;
 
-// Two columns, the left one as wide as it needs to be.
-std::string Columns(const Rows& rows) {
-  size_t width = 0;
-  for (const auto& [left, right] : rows) {
-    if (left.size() <= kLeftMax) width = std::max(width, left.size());
-  }
-  const size_t indent = 2 + width + 2;
+// Each name, followed by its wrapped description.
+std::string SectionText(const Rows& rows) {
+  // The empty cell after each name makes AlignColumns pad the name.
+  std::vector<std::vector<std::string>> cells;
+  for (const auto& [left, right] : rows)
+    cells.push_back({left.size() > kLeftMax ? "" : left, std::string()});
+  const std::vector<std::string> names = text::AlignColumns(cells, "ll");
   std::string out;
-  for (const auto& [left, right] : rows) {
-    out += "  " + left;
-    if (left.size() > width) {
-      out += "\n" + std::string(indent, ' ');
-    } else {
-      out += std::string(indent - 2 - left.size(), ' ');
-    }
-    out += Wrapped(right, indent) + "\n";
+  for (size_t i = 0; i < rows.size(); ++i) {
+    const auto& [left, right] = rows[i];
+    if (left.size() > kLeftMax) out += Format("  {}\n", left);
+    const std::string start = Format("  {}  ", names[i]);
+    out += start + Wrapped(right, start.size()) + "\n";
   }
   return out;
 }
@@ -82,7 +80,7 @@ class Sections {
   std::string Text() const {
     std::string out;
     for (const auto& [title, rows] : sections_) {
-      out += "\n" + title + "\n" + Columns(rows);
+      out += "\n" + title + "\n" + SectionText(rows);
     }
     return out;
   }

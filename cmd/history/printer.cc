@@ -11,6 +11,7 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/cli/columns.h"
 #include "base/cli/point_in_time.h"
 #include "base/format.h"
 #include "base/json/json.h"
@@ -50,11 +51,6 @@ Verb VerbOf(const KeyDiff& key) {
 std::string LeaseName(LeaseId lease) {
   return lease == LeaseId() ? "none"
                             : HexId(static_cast<uint64_t>(lease.value()));
-}
-
-std::string Padded(const std::string& text, size_t columns) {
-  return text +
-         std::string(columns - std::min(columns, DisplayWidth(text)), ' ');
 }
 
 std::string ManagerLabel(const std::string& manager) {
@@ -126,12 +122,15 @@ class TextPrinter : public Printer {
   }
 
   void Flush() override {
+    const auto pad = [](std::string_view cell, size_t columns) {
+      return text::PadRight(cell, columns, DisplayWidth);
+    };
     for (const Row& row : std::exchange(rows_, {})) {
       out_ << palette_.Paint(Color::kYellow,
-                             Padded(row.revision, revision_columns_))
-           << "  " << Padded(row.time, time_columns_) << "  "
-           << palette_.Paint(Color::kCyan, Padded(row.user, user_columns_))
-           << "  " << Padded(row.by, by_columns_) << row.rest << "\n";
+                             pad(row.revision, revision_columns_))
+           << "  " << pad(row.time, time_columns_) << "  "
+           << palette_.Paint(Color::kCyan, pad(row.user, user_columns_)) << "  "
+           << pad(row.by, by_columns_) << row.rest << "\n";
     }
   }
 
@@ -145,7 +144,8 @@ class TextPrinter : public Printer {
   };
 
   std::string Summary(Verb verb, std::string_view key) const {
-    return Format("{}  {}", palette_.Paint(verb.color, Padded(verb.word, 7)),
+    return Format("{}  {}",
+                  palette_.Paint(verb.color, text::PadRight(verb.word, 7)),
                   NameText(key));
   }
 

@@ -63,9 +63,8 @@ void PrintColumns(const Context& context, const Row& headers,
   }
   std::vector<Row> lines = rows;
   lines.insert(lines.begin(), headers);
-  const auto bytes = [](std::string_view cell) { return cell.size(); };
   for (const std::string& line :
-       text::AlignColumns(lines, std::string(headers.size(), 'l'), bytes)) {
+       text::AlignColumns(lines, std::string(headers.size(), 'l'))) {
     *context.out << line << "\n";
   }
 }

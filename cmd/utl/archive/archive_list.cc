@@ -92,10 +92,10 @@ line::Outcome ListArchive(const Context& context, ArchiveSession* session) {
     }
   }
   if (rows.empty()) return archive::NoArchiveError(archive);
-  PrintAligned(context,
-               {"timeline", "first_revision", "last_revision", "from", "to",
-                "bases", "segments", "size", "verified", "parent"},
-               std::move(rows));
+  PrintList(context,
+            {"timeline", "first_revision", "last_revision", "from", "to",
+             "bases", "segments", "size", "verified", "parent"},
+            std::move(rows));
   // A lifecycle rule is the operator's choice.
   const auto is_cold = [](const Status& problem) {
     return problem.reason() == Reason::kColdObject;

@@ -139,10 +139,10 @@ line::Outcome VerifyArchive(const Context& context,
     AddFailure(*timeline, result, &failure);
   }
   session->HideProgress();
-  PrintAligned(context,
-               {"timeline", "bases", "segments", "entries_replayed",
-                "hashes_compared", "revision", "hash", "result"},
-               std::move(rows));
+  PrintList(context,
+            {"timeline", "bases", "segments", "entries_replayed",
+             "hashes_compared", "revision", "hash", "result"},
+            std::move(rows));
   if (problems.empty() && options.timeline.empty()) WarnIfAmbiguous(session);
   if (!options.read_only) RecordFailure(failure, session);
   const Status old_record = archive.GetVerified().status();

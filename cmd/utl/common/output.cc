@@ -8,6 +8,7 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/cli/columns.h"
 #include "base/format.h"
 #include "base/json/json.h"
 #include "base/strings.h"
@@ -20,10 +21,12 @@ std::string WithSpaces(std::string name) {
   return name;
 }
 
-std::string Spaces(size_t count) { return std::string(count, ' '); }
+std::string Heading(const std::string& name) {
+  return text::Upper(WithSpaces(name));
+}
 
-std::string PadRight(const std::string& text, size_t width) {
-  return text + Spaces(width - std::min(width, text.size()));
+void PrintTrimmed(const Context& context, std::string_view line) {
+  *context.out << line.substr(0, line.find_last_not_of(' ') + 1) << "\n";
 }
 
 std::vector<std::string> CellTexts(const std::vector<Json>& cells) {
@@ -48,9 +51,7 @@ Rows::Rows(const Context& context, std::vector<Column> columns)
   if (context_.format != OutputFormat::kSimple) return;
   std::vector<std::string> names;
   names.reserve(columns_.size());
-  for (const Column& column : columns_) {
-    names.push_back(text::Upper(WithSpaces(column.name)));
-  }
+  for (const Column& column : columns_) names.push_back(Heading(column.name));
   AddSimple(names);
 }
 
@@ -73,10 +74,9 @@ void Rows::Add(std::vector<Json> cells) {
 void Rows::AddSimple(const std::vector<std::string>& cells) {
   std::string line;
   for (size_t i = 0; i < cells.size(); ++i) {
-    line += PadRight(cells[i], columns_[i].width) + "  ";
+    line += text::PadRight(cells[i], columns_[i].width) + "  ";
   }
-  line.erase(line.find_last_not_of(' ') + 1);
-  *context_.out << line << "\n";
+  PrintTrimmed(context_, line);
 }
 
 void Rows::Finish() {
@@ -87,16 +87,21 @@ void Rows::Finish() {
   *context_.out << DrawTable(header, kept_, ctl::TableStyle::kUnwrapped);
 }
 
-void PrintAligned(const Context& context, const std::vector<std::string>& names,
-                  std::vector<std::vector<Json>> rows) {
-  std::vector<Rows::Column> columns;
-  for (const std::string& name : names) {
-    size_t width = name.size();
-    for (const std::vector<Json>& row : rows) {
-      width = std::max(width, CellText(row[columns.size()]).size());
+void PrintList(const Context& context, const std::vector<std::string>& names,
+               std::vector<std::vector<Json>> rows) {
+  if (context.format == OutputFormat::kSimple) {
+    std::vector<std::vector<std::string>> cells(1);
+    for (const std::string& name : names) cells[0].push_back(Heading(name));
+    for (const std::vector<Json>& row : rows) cells.push_back(CellTexts(row));
+    for (const std::string& line :
+         text::AlignColumns(cells, std::string(names.size(), 'l'))) {
+      PrintTrimmed(context, line);
     }
-    columns.push_back({name, width});
+    return;
   }
+  std::vector<Rows::Column> columns;
+  columns.reserve(names.size());
+  for (const std::string& name : names) columns.push_back({name});
   Rows table(context, std::move(columns));
   for (std::vector<Json>& row : rows) table.Add(std::move(row));
   table.Finish();
@@ -145,22 +150,18 @@ void PrintFields(const Context& context, const Json& object) {
     }
     return;
   }
-  size_t width = 0;
   std::vector<std::vector<std::string>> rows;
   for (const auto& [name, value] : object.items()) {
     rows.push_back({WithSpaces(name), CellText(value)});
-    width = std::max(width, name.size());
   }
   if (context.format == OutputFormat::kTable) {
     *context.out << DrawTable({"field", "value"}, rows,
                               ctl::TableStyle::kUnwrapped);
     return;
   }
-  for (const auto& row : rows) {
-    std::string line = PadRight(row[0] + ":", width + 2) + row[1];
-    line.erase(line.find_last_not_of(' ') + 1);
-    *context.out << line << "\n";
-  }
+  for (auto& row : rows) row[0] += ":";
+  for (const std::string& line : text::AlignColumns(rows, "la"))
+    PrintTrimmed(context, line);
 }
 
 Json Bytes(const Context& context, std::string_view bytes, size_t limit) {
@@ -189,7 +190,7 @@ void HexDump(std::ostream* out, uint64_t offset, std::string_view bytes) {
       hex += ' ' + ToHex({&c, 1});
       text += std::isprint(static_cast<unsigned char>(c)) != 0 ? c : '.';
     }
-    *out << number << PadRight(hex, 3 * kPerLine) << "  " << text << "\n";
+    *out << number << text::PadRight(hex, 3 * kPerLine) << "  " << text << "\n";
   }
 }
 

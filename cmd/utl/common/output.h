@@ -46,8 +46,8 @@ class Rows {
 };
 
 // Prints a short list as Rows does, with columns as wide as their cells.
-void PrintAligned(const Context& context, const std::vector<std::string>& names,
-                  std::vector<std::vector<Json>> rows);
+void PrintList(const Context& context, const std::vector<std::string>& names,
+               std::vector<std::vector<Json>> rows);
 
 // One object: `name: value` lines, JSON, fields, or a table of one row per
 // field.

@@ -77,7 +77,7 @@ Status ListRules(const Context& context, const LiveTarget& target) {
     const std::vector<std::string> cells = history::RuleRow(kept);
     rows.emplace_back(cells.begin(), cells.end());
   }
-  PrintAligned(context, history::RuleColumns(), std::move(rows));
+  PrintList(context, history::RuleColumns(), std::move(rows));
   context.out->flush();
   if (rules.empty()) *context.err << history::kNoRulesNote;
   return Status::Ok();
