@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/lease_term.h"
 #include "base/loop/timer_queue.h"
 
 namespace strata {
@@ -13,11 +14,8 @@ constexpr Duration kLaterPause = std::chrono::milliseconds(500);
 // The longest single wait; very long timeouts overflow the system's clocks.
 constexpr Duration kWaitMax = std::chrono::hours(1);
 
-constexpr int kRenewalsPerTime = 3;
 constexpr int kRetriesPerRenewal = 10;
 constexpr Duration kRetryDelayMax = std::chrono::seconds(1);
-// More would not fit into a Time.
-constexpr int64_t kSecondsMax = int64_t{100} * 365 * 24 * 3600;
 
 }  // namespace
 
@@ -175,13 +173,14 @@ StatusOr<std::unique_ptr<WatchReader>> SessionCore::WatchDeletes(
 void SessionCore::Begin(Time sent, int64_t ttl_seconds) {
   MutexLock lock(&mutex_);
   Extend(sent, ttl_seconds);
-  RenewAfter(ttl_ / kRenewalsPerTime);
+  RenewAfter(renewal_interval_);
   CheckAtEnd();
 }
 
 void SessionCore::Extend(Time sent, int64_t ttl_seconds) {
-  ttl_ = std::chrono::seconds(std::min(ttl_seconds, kSecondsMax));
-  end_ = std::max(end_, sent + ttl_);
+  const LeaseTerm term(sent, ttl_seconds);
+  renewal_interval_ = term.renewal_interval();
+  end_ = std::max(end_, term.end());
 }
 
 // One timer serves both the next renewal and an earlier retry.
@@ -197,7 +196,7 @@ void SessionCore::Renew() {
     if (LostNow()) return;
     ++calls_;
     // Schedule the next renewal now, because this one may hang.
-    RenewAfter(ttl_ / kRenewalsPerTime);
+    RenewAfter(renewal_interval_);
   }
   KeepLeaseAliveAtOnce(db_, lease_,
                        [self = shared_from_this(), sent = loop_->Now()](
@@ -216,7 +215,7 @@ void SessionCore::Renewed(Time sent, const StatusOr<int64_t>& ttl_seconds) {
   // Once a lease is reported as lost, it stays lost.
   if (LostNow()) return;
   if (ttl_seconds.ok()) return Extend(sent, *ttl_seconds);
-  RenewAfter(std::min<Duration>(ttl_ / kRenewalsPerTime / kRetriesPerRenewal,
+  RenewAfter(std::min<Duration>(renewal_interval_ / kRetriesPerRenewal,
                                 kRetryDelayMax));
 }
 

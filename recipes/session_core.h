@@ -110,7 +110,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
 
   mutable Mutex mutex_;
   CondVar changed_;
-  Duration ttl_ GUARDED_BY(mutex_){};
+  Duration renewal_interval_ GUARDED_BY(mutex_){};
   Time end_ GUARDED_BY(mutex_){};  // of the lease, at the earliest
   Loop::TimerId renewal_ GUARDED_BY(mutex_) = 0;
   Loop::TimerId check_ GUARDED_BY(mutex_) = 0;

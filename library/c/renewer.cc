@@ -13,6 +13,7 @@
 #include "base/etcd_errors.h"
 #include "base/host/descriptors.h"
 #include "base/host/threads.h"
+#include "base/lease_term.h"
 #include "base/loop.h"
 #include "base/loop/timer_queue.h"
 #include "base/mutex.h"
@@ -21,7 +22,6 @@
 namespace strata::c {
 namespace {
 
-constexpr int kRenewalsPerTtl = 3;
 constexpr Duration kRenewalRetry = std::chrono::milliseconds(200);
 // A renewal may wait for a disk or a network. Up to this many leases of a store
 // have a thread each, so that none waits for another's.
@@ -38,10 +38,9 @@ class Renewal {
     const StatusOr<int64_t> seconds = store_->db()->KeepLeaseAlive(id_);
     if (seconds.status().code() == Code::kNotFound) ended_ = true;
     RETURN_IF_ERROR(seconds.status());
-    constexpr int64_t kSecondsMax = int64_t{100} * 365 * 24 * 3600;
-    const Duration ttl = std::chrono::seconds(std::min(*seconds, kSecondsMax));
-    safe_until_ = sent + ttl;
-    return sent + std::max(ttl / kRenewalsPerTtl, kRenewalRetry);
+    const LeaseTerm term(sent, *seconds);
+    safe_until_ = term.end();
+    return sent + std::max(term.renewal_interval(), kRenewalRetry);
   }
   // The same in the background; Time::max() is never.
   Time RenewOrRetry() {

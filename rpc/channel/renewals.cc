@@ -6,6 +6,7 @@
 
 #include "base/etcd_errors.h"
 #include "base/format.h"
+#include "base/lease_term.h"
 #include "base/wire.h"
 #include "engine/errors.h"
 #include "rpc/channel/codec.h"
@@ -27,8 +28,6 @@ constexpr Duration kLastAttempt = std::chrono::milliseconds(600);
 // For the first renewal of a LeaseKeeper, which does not know the TTL yet.
 constexpr Duration kFirstRenewalTimeout = std::chrono::seconds(5);
 constexpr Duration kPauseAfterRefusal = std::chrono::milliseconds(500);
-// A longer TTL could overflow a Time.
-constexpr int64_t kTtlSecondsMax = int64_t{100} * 365 * 24 * 3600;
 
 }  // namespace
 
@@ -211,9 +210,9 @@ void LeaseKeeper::OnResponse(Time sent, const StatusOr<std::string>& response) {
   }
   const StatusOr<int64_t> seconds = RenewedTtl(response);
   if (!seconds.ok()) return sink_(seconds.status());
-  const Duration ttl = std::chrono::seconds(std::min(*seconds, kTtlSecondsMax));
-  expiry_ = sent + ttl;
-  RenewAfter(ttl / 3);
+  const LeaseTerm term(sent, *seconds);
+  expiry_ = term.end();
+  RenewAfter(term.renewal_interval());
   sink_(response);
 }
 
