@@ -28,16 +28,16 @@ constexpr int64_t kLatestClockNanos = 8'000'000'000'000'000'000;
 
 void ClockPoller::Start() {
   if (member_->world.source != nullptr) return;  // a standby decides nothing
-  loop_->Post([this, stopped = stopped_] {
-    if (!*stopped && !std::exchange(started_, true)) Tick();
+  tasks_.Post([this] {
+    if (!std::exchange(started_, true)) Tick();
   });
 }
 
 void ClockPoller::Stop() {
+  tasks_.Stop();
   std::vector<Done> waiting;
   {
     const MutexLock lock(&mutex_);
-    *stopped_ = true;
     waiting.swap(waiting_);
   }
   for (const Done& done : waiting) done(errors::Stopped());
@@ -77,7 +77,7 @@ void ClockPoller::WatchForSteps() {
 void ClockPoller::AwaitChecked(Done done) {
   if (IsChecked()) return done(Status::Ok());
   MutexLock lock(&mutex_);
-  if (*stopped_) {
+  if (tasks_.stopped()) {
     lock.Unlock();
     return done(errors::Stopped());
   }
@@ -93,7 +93,7 @@ void ClockPoller::Tick() {
 }
 
 void ClockPoller::BeginRound() {
-  if (*stopped_ || round_) return;
+  if (tasks_.stopped() || round_) return;
   round_ = {Others(), member_->wall.LocalOffset()};
   round_began_ = loop_->Now();
   had_leader_ = !UsesLogClock() && proposals_->leader() != MemberId();
@@ -108,13 +108,12 @@ void ClockPoller::BeginRound() {
 }
 
 void ClockPoller::Ask(MemberId id) {
-  const auto reply = [this, id, loop = loop_, stopped = stopped_,
-                      asked = loop_->Now()](const StatusOr<int64_t>& nanos) {
-    if (*stopped) return;
-    loop->Post([this, id, stopped, asked, heard = loop->Now(), nanos] {
-      if (!*stopped) Heard(id, asked, heard, nanos);
-    });
-  };
+  const auto reply = tasks_.Relay(
+      [this, id, asked = loop_->Now()](const StatusOr<int64_t>& nanos) {
+        tasks_.Post([this, id, asked, heard = loop_->Now(), nanos] {
+          Heard(id, asked, heard, nanos);
+        });
+      });
   if (UsesLogClock()) return proposals_->replicator()->ReadClock(reply);
   member_->world.leader_client->ReadClock(id, reply);
 }

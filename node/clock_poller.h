@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <vector>
 
+#include "base/loop/tasks.h"
 #include "base/mutex.h"
 #include "base/status.h"
 #include "node/cluster/members/clock_steps.h"
@@ -31,7 +31,6 @@ class ClockPoller {
   // Both outlive this object.
   ClockPoller(MemberContext* member, Proposals* proposals)
       : member_(member), proposals_(proposals), loop_(member->world.loop) {}
-  ~ClockPoller() { *stopped_ = true; }
 
   // Call when the member has begun to share its log. May be repeated.
   void Start();
@@ -88,9 +87,6 @@ class ClockPoller {
   MemberContext* const member_;
   Proposals* const proposals_;
   Loop* const loop_;
-  // Set under mutex_. Shared with responses, which may outlive this object.
-  const std::shared_ptr<std::atomic<bool>> stopped_ =
-      std::make_shared<std::atomic<bool>>(false);
   std::atomic<Duration> skew_ = Duration::zero();
   mutable ClockSteps steps_;  // of the checked clock
 
@@ -108,6 +104,8 @@ class ClockPoller {
   std::optional<std::vector<MemberId>> checked_with_ GUARDED_BY(mutex_);
   std::atomic<Duration> checked_offset_ = Duration::max();
   std::vector<Done> waiting_ GUARDED_BY(mutex_);
+
+  Tasks tasks_{loop_};
 };
 
 }  // namespace strata::node

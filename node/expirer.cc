@@ -79,25 +79,25 @@ bool IsUnchanged(const engine::Store& store, const DueKey& due) {
   return !last.empty() && last.front().revision == due.mod_revision;
 }
 
+// Returns a callback for any thread, which posts `function` as a task.
+template <typename Function>
+auto OnLoop(Loop* loop, const Tasks& tasks, Function function) {
+  return [loop, task = tasks.Guard(std::move(function))](const auto& value) {
+    loop->Post(std::bind_front(task, value));
+  };
+}
+
 }  // namespace
 
 Expirer::Expirer(Deps deps)
-    : deps_(std::move(deps)),
-      anchor_(std::make_shared<Anchor>()),
-      batch_keys_(kExpiryKeysMax) {
-  const MutexLock lock(&anchor_->mutex);
-  anchor_->expirer = this;
-}
-
-Expirer::~Expirer() {
-  const MutexLock lock(&anchor_->mutex);
-  anchor_->expirer = nullptr;
-}
+    : deps_(std::move(deps)), batch_keys_(kExpiryKeysMax), tasks_(deps_.loop) {}
 
 void Expirer::Start() {
+  tasks_.Guard([this] { TakeUpDeadlines(); })();
+}
+
+void Expirer::TakeUpDeadlines() {
   const Revision foreign = deps_.store->deadlines()->first_foreign();
-  const MutexLock anchored(&anchor_->mutex);
-  if (anchor_->expirer == nullptr) return;
   if (foreign != Revision()) {
     deps_.logger->Warn(
         "etcd or an older Strata has written to this store, and may have lost "
@@ -113,10 +113,9 @@ void Expirer::Start() {
 }
 
 void Expirer::Stop() {
+  tasks_.Stop();
   std::vector<Waiter> waiters;
   {
-    const MutexLock anchored(&anchor_->mutex);
-    anchor_->expirer = nullptr;
     const MutexLock lock(&mutex_);
     stopped_ = true;
     if (step_at_.has_value()) deps_.loop->Cancel(timer_);
@@ -172,10 +171,7 @@ void Expirer::Schedule(Duration delay) {
   if (stopped_ || (step_at_.has_value() && *step_at_ <= at)) return;
   if (step_at_.has_value()) deps_.loop->Cancel(timer_);
   step_at_.reset();
-  timer_ = deps_.loop->After(delay, [anchor = anchor_] {
-    const MutexLock lock(&anchor->mutex);
-    if (anchor->expirer != nullptr) anchor->expirer->Step();
-  });
+  timer_ = tasks_.After(delay, [this] { Step(); });
   step_at_ = at;
 }
 
@@ -368,15 +364,10 @@ bool Expirer::MayPropose(const engine::Deadlines::Due& due, bool awaited) {
 void Expirer::AwaitClock() {
   in_flight_ = true;
   deps_.clocks->AwaitChecked(
-      [loop = deps_.loop, anchor = anchor_](const Status& checked) {
-        loop->Post([anchor, checked] {
-          const MutexLock lock(&anchor->mutex);
-          Expirer* const expirer = anchor->expirer;
-          if (expirer == nullptr) return;
-          expirer->in_flight_ = false;
-          checked.ok() ? expirer->Step() : expirer->Failed(checked);
-        });
-      });
+      OnLoop(deps_.loop, tasks_, [this](const Status& checked) {
+        in_flight_ = false;
+        checked.ok() ? Step() : Failed(checked);
+      }));
 }
 
 void Expirer::Propose(std::vector<DueKey> keys) {
@@ -408,21 +399,13 @@ void Expirer::Propose(std::vector<DueKey> keys) {
     return std::min(2 * (deps_.loop->Now() - *proposed_at_), kWritersTurnMax);
   };
   // Posted, because the reply may come at once, or in the middle of a batch.
-  deps_.propose(request, [loop = deps_.loop, anchor = anchor_,
-                          pause](const StatusOr<bool>& deleted) {
-    const auto resume = [anchor, deleted] {
-      const MutexLock lock(&anchor->mutex);
-      if (anchor->expirer != nullptr) anchor->expirer->Proposed(deleted);
-    };
-    loop->Post([loop, anchor, pause, resume] {
-      MutexLock lock(&anchor->mutex);
-      if (anchor->expirer == nullptr) return;
-      const Duration delay = pause();
-      lock.Unlock();
-      if (delay == Duration::zero()) return resume();
-      loop->After(delay, resume);
-    });
-  });
+  deps_.propose(
+      request,
+      OnLoop(deps_.loop, tasks_, [this, pause](const StatusOr<bool>& deleted) {
+        const Duration delay = pause();
+        if (delay == Duration::zero()) return Proposed(deleted);
+        tasks_.After(delay, [this, deleted] { Proposed(deleted); });
+      }));
 }
 
 // One key that has been written meanwhile fails the whole transaction. It is no

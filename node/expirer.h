@@ -13,6 +13,7 @@
 
 #include "base/logger.h"
 #include "base/loop.h"
+#include "base/loop/tasks.h"
 #include "base/mutex.h"
 #include "base/status.h"
 #include "engine/requests.h"
@@ -78,7 +79,6 @@ class Expirer {
   };
 
   explicit Expirer(Deps deps);
-  ~Expirer();
   Expirer(const Expirer&) = delete;
   Expirer& operator=(const Expirer&) = delete;
 
@@ -121,11 +121,6 @@ class Expirer {
   void Await(const etcdserverpb::RangeRequest& request, Done done);
 
  private:
-  // Lets a timer or a reply reach the expirer, or see that it has stopped.
-  struct Anchor {
-    Mutex mutex;
-    Expirer* expirer GUARDED_BY(mutex);
-  };
   struct Waiter {
     engine::DeadlineTime cutoff;
     bool prefers_all = false;
@@ -141,12 +136,13 @@ class Expirer {
   void Wait(const std::vector<KeyRange>& ranges, bool prefers_all, Done done);
   bool MayRead(const Waiter& waiter) const;
   Status FindLateKeys(const KeyRange& range, Waiter* waiter) const;
+  void TakeUpDeadlines();
   // Copies the store's state, and returns whether a step may be due earlier.
   bool Refresh() REQUIRES(mutex_);
   void Schedule(Duration delay) REQUIRES(mutex_);
   void ScheduleNext() REQUIRES(mutex_);
 
-  // On the loop, under the anchor's mutex.
+  // These run as tasks on the loop.
   void Step();
   // Releases the waiters that may read, and gives the others `error` unless it
   // is OK. Returns the keys that the rest wait for, if any waiter is left.
@@ -158,7 +154,6 @@ class Expirer {
   void Failed(const Status& error);
 
   const Deps deps_;
-  const std::shared_ptr<Anchor> anchor_;
   // Written under mutex_. next_ is kNoDeadline on a standby.
   std::atomic<engine::DeadlineTime> next_ = engine::kNoDeadline;
   std::atomic<uint64_t> count_ = 0;
@@ -167,7 +162,7 @@ class Expirer {
   std::atomic<bool> backlog_ = false;
   std::atomic<bool> failing_ = false;
 
-  Mutex mutex_;  // taken after the anchor's
+  Mutex mutex_;
   bool stopped_ GUARDED_BY(mutex_) = false;
   engine::DeadlineTime store_next_ GUARDED_BY(mutex_) = engine::kNoDeadline;
   bool sweeping_ GUARDED_BY(mutex_) = false;
@@ -185,6 +180,8 @@ class Expirer {
   std::optional<Time> proposed_at_;
   engine::DueKey oldest_;  // of the last step, and since when it has been so
   Time oldest_since_ = {};
+
+  Tasks tasks_;
 };
 
 }  // namespace strata::node

@@ -58,12 +58,10 @@ Keeper::Keeper(MemberContext* member, engine::Store* store,
                   : member->world.logger),
       downtime_(std::make_unique<DowntimeWatch>()),
       support_(member, Feature::kKeptHistory),
-      agreement_(member->self, member->world.logger) {
-  const MutexLock lock(&anchor_->mutex);
-  anchor_->keeper = this;
-}
+      agreement_(member->self, member->world.logger),
+      tasks_(member->world.background) {}
 
-Keeper::~Keeper() { StopLooking(); }
+Keeper::~Keeper() = default;
 
 void Keeper::Start() {
   running_ = member_->world.source == nullptr;  // a standby decides nothing
@@ -71,39 +69,10 @@ void Keeper::Start() {
 }
 
 void Keeper::Stop() {
-  StopLooking();
-  support_.Stop();
-  MutexLock lock(&anchor_->steps_mutex);
-  const auto steps = std::exchange(anchor_->steps, {});
-  lock.Unlock();
-  for (const auto& step : steps) step(nullptr);
-}
-
-void Keeper::StopLooking() {
   running_ = false;
-  const MutexLock lock(&anchor_->mutex);
-  anchor_->keeper = nullptr;
-  const MutexLock steps_lock(&anchor_->steps_mutex);
-  anchor_->stopped = true;
-}
-
-void Keeper::Post(const std::shared_ptr<Anchor>& anchor, Loop* loop,
-                  std::function<void(Keeper*)> step) {
-  MutexLock posting(&anchor->steps_mutex);
-  if (anchor->stopped) {
-    posting.Unlock();
-    return step(nullptr);
-  }
-  anchor->steps.push_back(std::move(step));
-  loop->Post([anchor] {
-    const MutexLock lock(&anchor->mutex);
-    if (anchor->keeper == nullptr) return;
-    MutexLock taking(&anchor->steps_mutex);
-    const auto next = std::move(anchor->steps.front());
-    anchor->steps.pop_front();
-    taking.Unlock();
-    next(anchor->keeper);
-  });
+  tasks_.Stop();
+  support_.Stop();
+  FailUncounted();
 }
 
 // --- users' requests ---
@@ -190,13 +159,9 @@ void Keeper::CompareMembers() {
   const auto own =
       engine::KeptState(*store_->Pin()->keyspace()).policy().ToDigest();
   if (!has_peers) return Reconcile(own, {});
-  AskReleases(member_,
-              [own, anchor = anchor_,
-               loop = member_->world.background](const Releases& others) {
-                Post(anchor, loop, [own, others](Keeper* keeper) {
-                  if (keeper != nullptr) keeper->Reconcile(own, others);
-                });
-              });
+  AskReleases(member_, tasks_.Bind([this, own](const Releases& others) {
+    Reconcile(own, others);
+  }));
 }
 
 // A member that differs may just be ahead. Then catching up changes `own`.
@@ -239,14 +204,10 @@ void Keeper::Notice() {
 void Keeper::PostLook(Duration delay) {
   const bool is_timer = delay > Duration::zero();
   if (is_timer && timer_set_.exchange(true)) return;
-  member_->world.background->After(delay, [anchor = anchor_, is_timer] {
-    const MutexLock lock(&anchor->mutex);
-    Keeper* const keeper = anchor->keeper;
-    if (keeper == nullptr) return;
-    if (is_timer) keeper->timer_set_ = false;
-    if (!keeper->Look()) return;
-    keeper->PostLook(keeper->member_->space->reserve()->low() ? kLowDiskPeriod
-                                                              : kKeeperPeriod);
+  tasks_.After(delay, [this, is_timer] {
+    if (is_timer) timer_set_ = false;
+    if (!Look()) return;
+    PostLook(member_->space->reserve()->low() ? kLowDiskPeriod : kKeeperPeriod);
   });
 }
 

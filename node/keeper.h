@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/loop/tasks.h"
 #include "base/mutex.h"
 #include "engine/history/policy.h"
 #include "node/cluster/members/feature_support.h"
@@ -60,23 +61,11 @@ class Keeper {
 
  private:
   using KeepChange = engine::keep::KeepChange;
-  // Shared with timers, which may outlive this object.
-  struct Anchor {
-    Mutex mutex;
-    Keeper* keeper GUARDED_BY(mutex) = nullptr;
-
-    Mutex steps_mutex;  // taken after the other
-    std::deque<std::function<void(Keeper*)>> steps GUARDED_BY(steps_mutex);
-    bool stopped GUARDED_BY(steps_mutex) = false;  // the loop may be gone
-  };
 
   // Runs `next` once all members support it, and this one has caught up.
   void Admit(const Done& done, const std::function<void()>& next);
   void Propose(KeepChange change, Revision purge_at, const Done& done);
   void ChangeRule(KeepChange change, const Done& done);
-  // Calls `step` on the background loop, or with null: in Stop, or after it.
-  static void Post(const std::shared_ptr<Anchor>& anchor, Loop* loop,
-                   std::function<void(Keeper*)> step);
 
   // The steps of a purge, in keeper_purge.cc.
   struct PurgeJob;
@@ -84,6 +73,7 @@ class Keeper {
   Status CheckSpaceToSave() const;
   void ChooseRevision(const Job& job);
   void PostCount(const Job& job);
+  void FailUncounted();
   void Count(const Job& job);
   void ProposePurges(const Job& job, Revision last_removed);
 
@@ -91,7 +81,6 @@ class Keeper {
   void CompareMembers();
   void Reconcile(const engine::keep::Digest& own, const Releases& others);
 
-  void StopLooking();
   void PostLook(Duration delay);
   // Returns whether to look again.
   bool Look();
@@ -120,7 +109,6 @@ class Keeper {
   std::atomic<bool> comparing_ = false;
   // Replicator::CountStarts when the rules were last logged.
   std::atomic<uint64_t> told_starts_ = 0;
-  const std::shared_ptr<Anchor> anchor_ = std::make_shared<Anchor>();
   std::atomic<bool> running_ = false;
   std::atomic<bool> timer_set_ = false;
   std::atomic<bool> trimming_ = false;   // a proposal is in flight
@@ -138,6 +126,11 @@ class Keeper {
     int count = 0;
     bool stopped = false;
   } disk_trims_;
+
+  Mutex mutex_;
+  // The purges that wait for a task, so that Stop can fail them.
+  std::deque<Job> uncounted_ GUARDED_BY(mutex_);
+  Tasks tasks_;  // on the background loop
 };
 
 }  // namespace strata::node

@@ -135,9 +135,26 @@ void Keeper::ChooseRevision(const Job& job) {
 }
 
 void Keeper::PostCount(const Job& job) {
-  Post(anchor_, member_->world.background, [job](Keeper* keeper) {
-    keeper != nullptr ? keeper->Count(job) : job->done(errors::Stopped());
+  MutexLock posting(&mutex_);
+  uncounted_.push_back(job);
+  const bool posted = tasks_.Post([this] {
+    MutexLock taking(&mutex_);
+    const Job next = std::move(uncounted_.front());
+    uncounted_.pop_front();
+    taking.Unlock();
+    Count(next);
   });
+  if (posted) return;
+  uncounted_.pop_back();
+  posting.Unlock();
+  job->done(errors::Stopped());
+}
+
+void Keeper::FailUncounted() {
+  MutexLock lock(&mutex_);
+  const std::deque<Job> jobs = std::exchange(uncounted_, {});
+  lock.Unlock();
+  for (const Job& job : jobs) job->done(errors::Stopped());
 }
 
 void Keeper::Count(const Job& job) {

@@ -24,7 +24,7 @@ void FeatureSupport::Check(Done done) {
     return id == member_->self || (peer != peers_.end() && peer->second.asked &&
                                    peer->second.refusal.ok());
   };
-  const bool stopped = *stopped_;
+  const bool stopped = tasks_.stopped();
   if (stopped || member_->world.leader_client == nullptr ||
       (std::ranges::all_of(members.voters, supports) &&
        std::ranges::all_of(members.learners, supports))) {
@@ -41,10 +41,10 @@ void FeatureSupport::Check(Done done) {
 }
 
 void FeatureSupport::Stop() {
+  tasks_.Stop();
   std::vector<Done> waiting;
   {
     const MutexLock lock(&mutex_);
-    *stopped_ = true;
     waiting.swap(waiting_);
   }
   for (const Done& done : waiting) done(errors::Stopped());
@@ -56,7 +56,7 @@ void FeatureSupport::Poll() {
 }
 
 void FeatureSupport::AskAll() {
-  if (*stopped_) return;
+  if (tasks_.stopped()) return;
   std::vector<MemberId> others = member_->OtherMembers();
   {
     const MutexLock lock(&mutex_);
@@ -69,13 +69,9 @@ void FeatureSupport::AskAll() {
   }
   for (const MemberId id : others) {
     member_->world.leader_client->Release(
-        id, [this, id, loop = member_->world.loop,
-             stopped = stopped_](const StatusOr<MemberRelease>& release) {
-          if (*stopped) return;
-          loop->Post([this, id, stopped, release] {
-            if (!*stopped) Heard(id, release);
-          });
-        });
+        id, tasks_.Bind([this, id](const StatusOr<MemberRelease>& release) {
+          Heard(id, release);
+        }));
   }
 }
 

@@ -1,13 +1,12 @@
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 #include <string>
 #include <vector>
 
+#include "base/loop/tasks.h"
 #include "base/mutex.h"
 #include "base/status.h"
 #include "base/types.h"
@@ -32,8 +31,7 @@ class FeatureSupport {
 
   // `member` outlives this object.
   FeatureSupport(MemberContext* member, Feature feature)
-      : member_(member), feature_(feature) {}
-  ~FeatureSupport() { *stopped_ = true; }
+      : member_(member), feature_(feature), tasks_(member->world.loop) {}
 
   // Calls `done`, immediately or on the loop, with the refusal or with OK. It
   // waits up to a second for members that have not been asked, or that refused.
@@ -56,14 +54,13 @@ class FeatureSupport {
 
   MemberContext* const member_;
   const Feature feature_;
-  // Set under mutex_. Shared with responses, which may outlive this object.
-  const std::shared_ptr<std::atomic<bool>> stopped_ =
-      std::make_shared<std::atomic<bool>>(false);
   bool polling_ = false;  // bound to the loop
 
   Mutex mutex_;
   std::map<MemberId, Peer> peers_ GUARDED_BY(mutex_);
   std::vector<Done> waiting_ GUARDED_BY(mutex_);
+
+  Tasks tasks_;
 };
 
 }  // namespace strata::node

@@ -87,7 +87,7 @@ void Admissions::Apply(const Application& application, bool certified,
     return Finish(pending, valid);
   }
   // The barrier proves that there is a quorum and that the members are current.
-  open_.node->ReadIndex(strand_.Bind([this, pending](const Status& read) {
+  open_.node->ReadIndex(tasks_.Bind([this, pending](const Status& read) {
     if (read.ok()) return Examine(pending);
     Finish(pending, UnavailableError(Format("the leader has no quorum: {}",
                                             read.message())));
@@ -159,7 +159,7 @@ void Admissions::Examine(const CasePtr& pending) {
   }
   if (CorruptMembers(*open_.node).empty()) return AskMembers(pending);
   // The new member copies the leader's keys, which must not tip the balance.
-  CompareHashes(open_, strand_, [this, pending](const HashVote& vote) {
+  CompareHashes(open_, tasks_, [this, pending](const HashVote& vote) {
     if (vote.in_majority) return AskMembers(pending);
     Finish(pending, FailedPreconditionError(
                         "the CORRUPT alarm is raised, and no quorum of members "
@@ -176,7 +176,7 @@ void Admissions::AskMembers(const CasePtr& pending) {
     urls.push_back(member.peer_urls);
   }
   urls.push_back(pending->application.peer_urls);
-  Survey(context_->deps.network, strand_, urls,
+  Survey(context_->deps.network, tasks_, urls,
          [this, pending, ids](const Answers& answers) {
            for (size_t i = 0; i < ids.size(); ++i) {
              pending->answers.emplace(ids[i], answers[i]);
@@ -217,7 +217,7 @@ bool Admissions::HasBeenSilent(MemberId id) {
 void Admissions::WatchSilentMembers() {
   watching_ = !silent_since_.empty();
   if (!watching_) return;
-  strand_.After(context_->options.heartbeat_interval, [this] {
+  tasks_.After(context_->options.heartbeat_interval, [this] {
     const snapshot::Membership membership = open_.node->membership();
     std::erase_if(silent_since_, [&](const auto& silent) {
       return !membership.members.contains(silent.first) ||
@@ -317,7 +317,7 @@ Status Admissions::CheckTurn(const Case& pending) {
 
 void Admissions::RemoveOld(const CasePtr& pending) {
   open_.node->RemoveMember(
-      pending->old->id, strand_.Bind([this, pending](const auto& members) {
+      pending->old->id, tasks_.Bind([this, pending](const auto& members) {
         if (!members.ok()) {
           changing_ = false;
           return Finish(pending,
@@ -342,8 +342,8 @@ void Admissions::AddNew(const CasePtr& pending) {
                                 .is_learner = true,
                                 .becomes_voter = !stays_learner};
   std::ranges::sort(member.peer_urls);
-  open_.node->AddLearner(member, strand_.Bind([this,
-                                               pending](const auto& members) {
+  open_.node->AddLearner(member, tasks_.Bind([this,
+                                              pending](const auto& members) {
     changing_ = false;
     if (!members.ok()) {
       return Finish(pending,

@@ -7,10 +7,10 @@
 #include <optional>
 #include <string>
 
+#include "base/loop/tasks.h"
 #include "base/status.h"
 #include "node/cluster/rejoin/context.h"
 #include "node/cluster/rejoin/protocol.h"
-#include "node/cluster/rejoin/strand.h"
 #include "node/cluster/rejoin/survey.h"
 
 namespace strata::node::rejoin {
@@ -23,7 +23,7 @@ class Admissions {
   using Reply = std::function<void(StatusOr<Admission>)>;
 
   Admissions(Context* context, const OpenNode& open)
-      : context_(context), open_(open), strand_(context->deps.loop) {}
+      : context_(context), open_(open), tasks_(context->deps.loop) {}
 
   // `certified`: the caller presented a verified peer certificate.
   void Apply(const Application& application, bool certified, Reply reply);
@@ -66,7 +66,7 @@ class Admissions {
   std::map<MemberId, Time> silent_since_;
   bool watching_ = false;
   Status last_refusal_;
-  Strand strand_;
+  Tasks tasks_;
 };
 
 }  // namespace strata::node::rejoin

@@ -71,7 +71,7 @@ Status Applicant::Start(Done done) {
   std::erase_if(listed_, [&](const auto& one) { return IsThisMember(one); });
   done_ = std::move(done);
   listen_until_ = context_->deps.loop->Now() + kListenTime;
-  strand_.Post([this] { Poll(); });
+  tasks_.Post([this] { Poll(); });
   return Status::Ok();
 }
 
@@ -116,7 +116,7 @@ void Applicant::Poll() {
     AddUnlessKnown(urls, &asked);
   }
   for (const Urls& urls : callers_) AddUnlessKnown(urls, &asked);
-  Survey(context_->deps.network, strand_, asked,
+  Survey(context_->deps.network, tasks_, asked,
          [this, asked](const Answers& answers) { Evaluate(asked, answers); });
 }
 
@@ -124,7 +124,7 @@ void Applicant::Wait(const std::string& reason) {
   if (!reason.empty()) context_->LogWait(reason);
   const Duration quarter = context_->Timeouts(1) / 4;
   const auto jitter = static_cast<int64_t>(context_->random.Below(100));
-  strand_.After(quarter + quarter * jitter / 100, [this] { Poll(); });
+  tasks_.After(quarter + quarter * jitter / 100, [this] { Poll(); });
 }
 
 // Whether a running member that is not listed belongs to another cluster. It
@@ -265,7 +265,7 @@ void Applicant::TryToFound(const std::vector<Urls>& asked,
   if (!stable || listening || called) return Wait("");
   if (options_.check_founding == nullptr) return FoundIfAgreed(nonces, nullptr);
   options_.check_founding(
-      strand_.Bind([this, nonces](const StatusOr<Founding>& founding) {
+      tasks_.Bind([this, nonces](const StatusOr<Founding>& founding) {
         Checked(nonces, founding);
       }));
 }
@@ -394,7 +394,7 @@ void Applicant::Send(const Leader& leader, bool binding) {
        .nonce = record.nonce,
        .learner = record.learner,
        .binding = binding},
-      strand_.Bind([this, leader, binding](const StatusOr<Admission>& reply) {
+      tasks_.Bind([this, leader, binding](const StatusOr<Admission>& reply) {
         Answered(leader, binding, reply);
       }));
 }

@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
+#include "base/loop/tasks.h"
 #include "base/status.h"
 #include "node/cluster/rejoin/context.h"
 #include "node/cluster/rejoin/founding.h"
 #include "node/cluster/rejoin/protocol.h"
-#include "node/cluster/rejoin/strand.h"
 #include "node/cluster/rejoin/survey.h"
 
 namespace strata::node::rejoin {
@@ -32,7 +32,7 @@ class Applicant {
   using Done = std::function<void(const Status&)>;
 
   Applicant(Context* context, const Options& options)
-      : context_(context), options_(options), strand_(context->deps.loop) {}
+      : context_(context), options_(options), tasks_(context->deps.loop) {}
 
   // Call once. Returns an error, without calling `done`, if the flags are
   // wrong.
@@ -82,7 +82,7 @@ class Applicant {
   std::vector<std::string> restoring_peers_;  // at that poll
   // By the last check_founding; unset before the first.
   std::optional<bool> has_backup_;
-  Strand strand_;
+  Tasks tasks_;
 };
 
 }  // namespace strata::node::rejoin

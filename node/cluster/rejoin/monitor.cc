@@ -21,12 +21,12 @@ Monitor::Monitor(Context* context, const OpenNode& open, Replace replace)
     : context_(context),
       open_(open),
       replace_(std::move(replace)),
-      strand_(context->deps.loop) {
-  strand_.Post([this] { Check(); });
+      tasks_(context->deps.loop) {
+  tasks_.Post([this] { Check(); });
 }
 
 void Monitor::CheckAfter(int timeouts) {
-  strand_.After(context_->Timeouts(timeouts), [this] { Check(); });
+  tasks_.After(context_->Timeouts(timeouts), [this] { Check(); });
 }
 
 void Monitor::Check() {
@@ -40,7 +40,7 @@ void Monitor::Check() {
                                          minority_votes_ > 0);
   if (!damage.ok()) return AskForReplacement(damage);
   if (!CorruptMembers(*open_.node).empty()) {
-    return CompareHashes(open_, strand_,
+    return CompareHashes(open_, tasks_,
                          [this](const HashVote& vote) { Compared(vote); });
   }
   reported_ = false;
@@ -124,7 +124,7 @@ void Monitor::EndAlarm(MemberId member) {
   request->mutable_alarm()->set_memberid(member.value());
   request->mutable_alarm()->set_alarm(etcdserverpb::CORRUPT);
   open_.node->auth()->NameRoot(request.get());
-  const auto ended = strand_.Bind([this, member](const Status& status) {
+  const auto ended = tasks_.Bind([this, member](const Status& status) {
     if (!status.ok()) return;
     context_->Count(Step::kAlarmEnded, HexId(member.value()));
     context_->deps.logger->Info(
@@ -168,11 +168,11 @@ void Monitor::AskForReplacement(const Status& damage) {
         Format("this damaged member keeps running: {}", why.message()));
     CheckAfter(1);
   };
-  const auto answered = strand_.Bind([=, this](const auto& reply) {
+  const auto answered = tasks_.Bind([=, this](const auto& reply) {
     if (!reply.ok()) return refused(reply.status());
     Agreed(damage, application, peers);
   });
-  Survey(context_->deps.network, strand_, peers, [=, this](const auto& all) {
+  Survey(context_->deps.network, tasks_, peers, [=, this](const auto& all) {
     const StatusOr<Leader> leader = FindLeader(all);
     if (!leader.ok()) return refused(leader.status());
     // The old id may be removed already, at this member's earlier request.

@@ -3,9 +3,9 @@
 #include <functional>
 #include <vector>
 
+#include "base/loop/tasks.h"
 #include "base/status.h"
 #include "node/cluster/rejoin/context.h"
-#include "node/cluster/rejoin/strand.h"
 #include "node/cluster/rejoin/survey.h"
 
 namespace strata::node::rejoin {
@@ -38,7 +38,7 @@ class Monitor {
   const Replace replace_;
   bool reported_ = false;
   int minority_votes_ = 0;  // in a row
-  Strand strand_;
+  Tasks tasks_;
 };
 
 }  // namespace strata::node::rejoin

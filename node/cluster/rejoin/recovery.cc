@@ -71,15 +71,14 @@ Status Recovery::Start(Done done) {
 
 void Recovery::Poll() {
   facts_.peers_had_time = context_->deps.loop->Now() >= patient_until_;
-  Survey(context_->deps.network, strand_, urls_,
-         [this](const Answers& answers) {
-           Note(answers);
-           const StartPlan plan = DecideStart(facts_);
-           if (plan.action != StartPlan::Action::kWait) return done_(plan);
-           CountKeysIfNeeded();
-           context_->LogWait(DecideStart(facts_).status.message());
-           strand_.After(context_->Timeouts(1) / 2, [this] { Poll(); });
-         });
+  Survey(context_->deps.network, tasks_, urls_, [this](const Answers& answers) {
+    Note(answers);
+    const StartPlan plan = DecideStart(facts_);
+    if (plan.action != StartPlan::Action::kWait) return done_(plan);
+    CountKeysIfNeeded();
+    context_->LogWait(DecideStart(facts_).status.message());
+    tasks_.After(context_->Timeouts(1) / 2, [this] { Poll(); });
+  });
 }
 
 void Recovery::Note(const Answers& answers) {

@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/loop/tasks.h"
 #include "base/status.h"
 #include "node/cluster/rejoin/context.h"
-#include "node/cluster/rejoin/strand.h"
 #include "node/cluster/rejoin/survey.h"
 #include "node/directory/start_plan.h"
 
@@ -29,7 +29,7 @@ class Recovery {
       : context_(context),
         facts_(std::move(facts)),
         id_(std::move(id)),
-        strand_(context->deps.loop) {}
+        tasks_(context->deps.loop) {}
 
   // Call once. Waits without limit. Returns an error, without calling `done`,
   // if the flags are wrong or the log cannot be read.
@@ -52,7 +52,7 @@ class Recovery {
   std::vector<Urls> urls_;  // of facts_.peers
   Time patient_until_ = {};
   bool counted_ = false;
-  Strand strand_;
+  Tasks tasks_;
 };
 
 }  // namespace strata::node::rejoin

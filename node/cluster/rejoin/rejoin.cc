@@ -31,7 +31,7 @@ constexpr int kFallbackTimeouts = 10;
 }  // namespace
 
 Rejoin::Rejoin(const NodeOptions& options, const Deps& deps)
-    : context_(options, deps), strand_(deps.loop) {}
+    : context_(options, deps), tasks_(deps.loop) {}
 
 Rejoin::~Rejoin() = default;
 
@@ -303,7 +303,7 @@ void Rejoin::Detach() {
 }
 
 void Rejoin::Describe(std::function<void(const PeerState&)> reply) {
-  strand_.Post([this, reply = std::move(reply)] {
+  tasks_.Post([this, reply = std::move(reply)] {
     if (applicant_ != nullptr) return reply(applicant_->Describe());
     if (node_ == nullptr) {
       return reply(
@@ -324,7 +324,7 @@ void Rejoin::Describe(std::function<void(const PeerState&)> reply) {
 
 void Rejoin::Apply(const Application& application, bool certified,
                    std::function<void(StatusOr<Admission>)> reply) {
-  strand_.Post([this, application, certified, reply = std::move(reply)] {
+  tasks_.Post([this, application, certified, reply = std::move(reply)] {
     if (admissions_ == nullptr) {
       return reply(UnavailableError("the leader has stopped"));
     }
@@ -333,7 +333,7 @@ void Rejoin::Apply(const Application& application, bool certified,
 }
 
 void Rejoin::Dialed(const Urls& urls) {
-  strand_.Post([this, urls] {
+  tasks_.Post([this, urls] {
     if (applicant_ != nullptr) applicant_->Dialed(urls);
   });
 }

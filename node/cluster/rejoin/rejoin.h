@@ -4,12 +4,12 @@
 #include <memory>
 #include <string>
 
+#include "base/loop/tasks.h"
 #include "base/status.h"
 #include "node/cluster/rejoin/context.h"
 #include "node/cluster/rejoin/founding.h"
 #include "node/cluster/rejoin/protocol.h"
 #include "node/cluster/rejoin/recovery.h"
-#include "node/cluster/rejoin/strand.h"
 #include "node/common/options.h"
 #include "node/directory/start_plan.h"
 #include "node/node.h"
@@ -115,7 +115,7 @@ class Rejoin {
   std::unique_ptr<Applicant> applicant_;
   std::unique_ptr<Admissions> admissions_;
   std::unique_ptr<Monitor> monitor_;
-  Strand strand_;
+  Tasks tasks_;
 };
 
 // Whether to start again after this failure of a node. Prepare then

@@ -16,7 +16,7 @@ namespace {
 // last. REQUIRES: count > 0
 template <typename T>
 std::vector<std::function<void(StatusOr<T>)>> Gather(
-    const Strand& strand, size_t count,
+    const Tasks& tasks, size_t count,
     const std::function<void(const std::vector<StatusOr<T>>&)>& done) {
   const auto results = std::make_shared<std::vector<StatusOr<T>>>(
       count, UnavailableError("no response"));
@@ -25,7 +25,7 @@ std::vector<std::function<void(StatusOr<T>)>> Gather(
   callbacks.reserve(count);
   for (size_t i = 0; i < count; ++i) {
     callbacks.emplace_back(
-        strand.Bind([results, missing, i, done](const StatusOr<T>& result) {
+        tasks.Bind([results, missing, i, done](const StatusOr<T>& result) {
           (*results)[i] = result;
           if (--*missing == 0) done(*results);
         }));
@@ -60,7 +60,7 @@ HashVote CountHashes(const std::vector<snapshot::MemberRecord>& members,
   return vote;
 }
 
-void AskForHashes(const OpenNode& open, const Strand& strand,
+void AskForHashes(const OpenNode& open, const Tasks& tasks,
                   const std::function<void(const HashVote&)>& done) {
   std::vector<snapshot::MemberRecord> members;
   size_t self = SIZE_MAX;
@@ -70,7 +70,7 @@ void AskForHashes(const OpenNode& open, const Strand& strand,
   }
   if (self == SIZE_MAX) return done({.silent = 1});
   const auto replies = Gather<MemberHash>(
-      strand, members.size(), [members, self, done](const auto& hashes) {
+      tasks, members.size(), [members, self, done](const auto& hashes) {
         done(CountHashes(members, self, hashes));
       });
   for (size_t i = 0; i < members.size(); ++i) {
@@ -88,11 +88,14 @@ void AskForHashes(const OpenNode& open, const Strand& strand,
 
 }  // namespace
 
-void Survey(Network* network, const Strand& strand,
+void Survey(Network* network, const Tasks& tasks,
             const std::vector<Urls>& members,
             const std::function<void(const Answers&)>& done) {
-  if (members.empty()) return strand.Post([done] { done({}); });
-  const auto replies = Gather<PeerState>(strand, members.size(), done);
+  if (members.empty()) {
+    tasks.Post([done] { done({}); });
+    return;
+  }
+  const auto replies = Gather<PeerState>(tasks, members.size(), done);
   for (size_t i = 0; i < members.size(); ++i) {
     network->Describe(members[i], replies[i]);
   }
@@ -131,11 +134,11 @@ StatusOr<Leader> FindLeader(const Answers& answers) {
 }
 
 // The read barrier keeps a member that merely lags from looking different.
-void CompareHashes(const OpenNode& open, const Strand& strand,
+void CompareHashes(const OpenNode& open, const Tasks& tasks,
                    const std::function<void(const HashVote&)>& done) {
-  open.node->ReadIndex(strand.Bind([open, &strand, done](const Status& read) {
+  open.node->ReadIndex(tasks.Bind([open, &tasks, done](const Status& read) {
     if (!read.ok()) return done({.silent = 1});
-    AskForHashes(open, strand, done);
+    AskForHashes(open, tasks, done);
   }));
 }
 

@@ -4,20 +4,21 @@
 #include <functional>
 #include <vector>
 
+#include "base/loop/tasks.h"
 #include "base/status.h"
 #include "node/cluster/rejoin/context.h"
 #include "node/cluster/rejoin/protocol.h"
-#include "node/cluster/rejoin/strand.h"
 #include "node/node.h"
 
-// Concurrent queries of several members. Each `done` runs on the strand.
+// Concurrent queries of several members. Each `done` runs as one of the
+// `tasks`.
 namespace strata::node::rejoin {
 
 using Answers = std::vector<StatusOr<PeerState>>;
 
 // Asks each of `members` to describe itself. The responses are in the same
 // order.
-void Survey(Network* network, const Strand& strand,
+void Survey(Network* network, const Tasks& tasks,
             const std::vector<Urls>& members,
             const std::function<void(const Answers&)>& done);
 
@@ -41,7 +42,7 @@ struct HashVote {
   size_t different = 0;  // members that reported another hash
   size_t silent = 0;
 };
-void CompareHashes(const OpenNode& open, const Strand& strand,
+void CompareHashes(const OpenNode& open, const Tasks& tasks,
                    const std::function<void(const HashVote&)>& done);
 
 // The members that CORRUPT alarms name; 0 stands for an unknown one.
