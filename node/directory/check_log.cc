@@ -198,21 +198,20 @@ EntryFilter StartFilter(const NodeOptions& options) {
           .recent_bytes = std::min(kRecentBytes, options.max_log_bytes)};
 }
 
-// A jump is a compaction, and the compacted revision never decreases.
 Status CheckNotBeforeRestore(std::string_view metadata,
                              const engine::View& database,
                              const std::string& path) {
-  const StatusOr<LogOwner> owner = DecodeLogOwner(metadata);
-  if (!owner.ok() || owner->restored_at == Revision()) return Status::Ok();
+  const Revision least = LeastCompactionOf(metadata);
+  if (least == Revision()) return Status::Ok();
   ASSIGN_OR_RETURN(
       const Revision compacted,
       engine::ReadCompaction(database, engine::meta::kScheduledCompact));
-  if (compacted >= owner->restored_at) return Status::Ok();
+  if (compacted >= least) return Status::Ok();
   return DataLossError(
       Format("{} is not the database of this log: the store was restored at "
              "revision {}, and the file is from before that. Put the right "
              "file back, or restore a backup into a new directory",
-             path, owner->restored_at));
+             path, least));
 }
 
 Status CheckLog(const NodeOptions& options, const NodeDeps& world,

@@ -52,6 +52,11 @@ StatusOr<LogOwner> DecodeLogOwner(std::string_view bytes) {
   return owner;
 }
 
+Revision LeastCompactionOf(std::string_view metadata) {
+  const StatusOr<LogOwner> owner = DecodeLogOwner(metadata);
+  return owner.ok() ? owner->restored_at : Revision();
+}
+
 FirstLog MakeFirstLog(std::vector<snapshot::MemberRecord> members) {
   std::ranges::sort(members, {}, &snapshot::MemberRecord::id);
   FirstLog log;

@@ -24,6 +24,11 @@ struct LogOwner {
 std::string EncodeLogOwner(const LogOwner& owner);
 // DataLoss if it names no member.
 StatusOr<LogOwner> DecodeLogOwner(std::string_view bytes);
+// The least compacted revision that a database of the log with this metadata
+// record can have, or 0 for any. A restore's jump is a compaction, and the
+// compacted revision never decreases, so a database with less is from before
+// the restore that began the log.
+Revision LeastCompactionOf(std::string_view metadata);
 
 // A new cluster's log begins, on every member, with the entries that add them
 // all, in the order of their ids; they are committed.

@@ -257,12 +257,11 @@ class Repair {
     return Status::Ok();
   }
 
-  // As CheckNotBeforeRestore. Only the newest state shows it, because a
-  // restored file may still have an older one from before its jump.
+  // Only the newest state counts, because a restored file may still have an
+  // older one from before its jump.
   Status CheckLogIsOfDatabase() const {
-    const StatusOr<LogOwner> owner = DecodeLogOwner(log_->metadata());
-    if (!owner.ok() || !states_[0].newest() ||
-        states_[0].compacted >= owner->restored_at) {
+    if (!states_[0].newest() ||
+        states_[0].compacted >= LeastCompactionOf(log_->metadata())) {
       return Status::Ok();
     }
     return FailedPreconditionError(
