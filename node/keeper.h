@@ -56,6 +56,9 @@ class Keeper {
   // Does not erase, so the result has no remnants.
   void Purge(const PurgeRequest& request, const Purged& done);
 
+  // Knows whether the other members keep history. Stop stops it too.
+  FeatureSupport* support() { return &support_; }
+
   // For MemberRelease::kept.
   std::string EncodedDigest() const;
 

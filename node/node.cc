@@ -173,7 +173,8 @@ NodeImpl::NodeImpl(std::unique_ptr<MemberContext> member,
                                    .lessor = &lessor_,
                                    .version = &version_,
                                    .peers = &peers_,
-                                   .workers = &workers_}) {}
+                                   .workers = &workers_,
+                                   .history_support = keeper_.support()}) {}
 
 StatusOr<std::unique_ptr<Node>> Node::Open(const NodeOptions& options,
                                            const NodeDeps& given) {

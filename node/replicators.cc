@@ -114,10 +114,14 @@ void Replicators::HashLogins(bool on) const {
 }
 
 // Whoever reads an archive must find no valid token in it. But etcd accepts a
-// token only if the log has it.
+// token only if the log has it. The releases that keep history also know hashed
+// logins.
 void Replicators::HashLoginsWithoutEtcd() {
   if (parts_.auth->store().enabled()) {
-    hashed_logins_.Check([this](const Status& all) { HashLogins(all.ok()); });
+    parts_.history_support->Check([this](const Status& all) {
+      // The keeper stops it while logins are still logged.
+      if (all.reason() != Reason::kStopped) HashLogins(all.ok());
+    });
   }
   member_->timers.After(kLoginCheckInterval,
                         [this] { HashLoginsWithoutEtcd(); });
@@ -396,7 +400,6 @@ void Replicators::Stop() {
     HandOver();
     RunAndWait(member_->world.loop, [this] {
       member_->timers.Stop();
-      hashed_logins_.Stop();
       parts_.publisher->Release();
     });
     parts_.workers->StopChecker();

@@ -50,6 +50,7 @@ class Replicators {
     ClusterVersion* version = nullptr;
     Peers* peers = nullptr;
     Workers* workers = nullptr;
+    FeatureSupport* history_support = nullptr;
   };
 
   // Opens the directory as the replicator needs it. `flush_standalone` opens
@@ -107,8 +108,6 @@ class Replicators {
   Wal* wal_ = nullptr;           // the log that local_ began with
   bool checkpoint_prepared_ = false;
   bool checkpoint_overdue_ = false;  // the open had to read a long log
-  // The releases that keep history also know hashed logins.
-  FeatureSupport hashed_logins_{member_, Feature::kKeptHistory};
   // After a switch to raft both are set, and local_ forwards to raft_.
   std::unique_ptr<LocalReplicator> local_;
   std::unique_ptr<RaftReplicator> raft_;
