@@ -12,9 +12,17 @@ load("@strata_rules//:defs.bzl", "CcInfo", "cc_common")
 # Our targets pass this flag themselves, because a workspace that depends on Strata may compile as C++20.
 CXX_STANDARD = "-std=c++23"
 
-# In C++23, libstdc++ has each unit compile its own std::string, which takes a tenth of the build's time.
-# base/std_string.cc has the one copy.
-_SHARED_STRING = "extern template class std::basic_string<char>;\n"
+# In C++23, libstdc++ has each unit compile its own std::string and the core of std::format, which takes a
+# seventh of the build's time. base/std_templates.cc has the one copy. The names of the latter are private
+# to libstdc++, which declares the same for C++20.
+_SHARED_TEMPLATES = """extern template class std::basic_string<char>;
+#if _GLIBCXX_RELEASE == 16
+namespace std::__format {
+extern template _Sink_iter<char> __do_vformat_to<char, 1>(_Sink_iter<char>, string_view, format_context&);
+extern template _Sink_iter<wchar_t> __do_vformat_to<wchar_t, 1>(_Sink_iter<wchar_t>, wstring_view, wformat_context&);
+}
+#endif
+"""
 
 def _root(ctx):
     return "/".join([part for part in [ctx.bin_dir.path, ctx.label.workspace_root] if part])
@@ -57,7 +65,7 @@ def _precompiled_header_impl(ctx):
     else:
         own = [file for file in ctx.files.generated if file.extension == "h"]
         quoted = ['"{}"'.format(file.path[len(_root(ctx)) + 1:]) for file in own]
-        header = _write(ctx, ".h", ["<{}>".format(name) for name in ctx.attr.includes] + quoted, _SHARED_STRING)
+        header = _write(ctx, ".h", ["<{}>".format(name) for name in ctx.attr.includes] + quoted, _SHARED_TEMPLATES)
         files = [header, _write(ctx, ".own.h", quoted), _precompile(ctx, toolchain, header, own)] + own
     return [CcInfo(compilation_context = cc_common.create_compilation_context(
         headers = depset(files),
