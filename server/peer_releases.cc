@@ -11,7 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/format.h"
-#include "snapshot/go_json.h"
+#include "base/json/fields.h"
 
 namespace strata::server {
 namespace {
@@ -21,13 +21,7 @@ constexpr Duration kFetchTimeout = std::chrono::seconds(1);
 // Returns "" if the response names no release.
 std::string ReleaseIn(const StatusOr<rpc::HttpResponse>& response) {
   if (!response.ok() || response->status != 200) return "";
-  const snapshot::ParsedJson parsed(response->body);
-  const snapshot::OrderedJson& json = *parsed;
-  std::string release;
-  const bool named =
-      json.is_object() &&
-      snapshot::ReadString(snapshot::FindField(json, "strata"), &release);
-  return named ? release : "";
+  return JsonFields(response->body).String("strata").value_or("");
 }
 
 bool IsTooOld(std::string_view release) {

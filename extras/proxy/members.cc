@@ -1,10 +1,9 @@
 #include "extras/proxy/members.h"
 
 #include <chrono>
-#include <nlohmann/json.hpp>
 #include <utility>
 
-#include "base/json/json.h"
+#include "base/json/fields.h"
 #include "base/json/writer.h"
 #include "extras/proxy/cluster/call_settings.h"
 #include "node/proto/rpc.pb.h"
@@ -13,7 +12,6 @@
 namespace strata::proxy {
 namespace {
 
-using Json = nlohmann::json;
 using etcdserverpb::MemberListResponse;
 
 constexpr Duration kRetryPause = std::chrono::seconds(1);
@@ -27,19 +25,11 @@ void AddMember(const std::string& name, const std::string& address,
 
 // Skips a malformed value.
 void AddRegistered(const std::string& value, MemberListResponse* list) {
-  const Json update = JsonFromText(value);
-  if (!update.is_object() || !update.contains("Addr") ||
-      !update["Addr"].is_string()) {
-    return;
-  }
-  const auto metadata = update.find("Metadata");
-  const Json about = metadata == update.end() || !metadata->is_string()
-                         ? Json()
-                         : JsonFromText(metadata->get<std::string>());
-  const bool named =
-      about.is_object() && about.contains("name") && about["name"].is_string();
-  AddMember(named ? about["name"].get<std::string>() : "",
-            update["Addr"].get<std::string>(), list);
+  const JsonFields update(value);
+  const auto address = update.String("Addr");
+  if (!address) return;
+  const JsonFields about(update.String("Metadata").value_or(""));
+  AddMember(about.String("name").value_or(""), *address, list);
 }
 
 std::string RegisteredRequest(const std::string& prefix) {

@@ -6,10 +6,11 @@
 
 #include "base/bytes.h"
 #include "base/format.h"
+#include "base/json/fields.h"
+#include "base/json/writer.h"
 #include "engine/meta.h"
 #include "node/common/errors.h"
 #include "node/state/new_voter.h"
-#include "snapshot/go_json.h"
 #include "strata/level.h"
 
 namespace strata::node {
@@ -253,7 +254,7 @@ void Cluster::SetDowngrade(const Downgrade& downgrade, engine::Store* store) {
   const WriterLock lock(&lock_);
   downgrade_ = downgrade;
   if (!downgrade.enabled) downgrade_.target.clear();
-  JsonWriter json = snapshot::MemberJsonWriter();
+  JsonWriter json(JsonWriter::Escape::kAsGo);
   json.Begin('{');
   json.Name("target-version").Add(downgrade_.target);
   json.Name("enabled").Add(downgrade_.enabled);
@@ -267,16 +268,9 @@ Status Cluster::Restore(const engine::Store& store) {
   downgrade_ = {};
   for (const auto& [key, value] : records) {
     if (key != kDowngradeKey) continue;
-    const snapshot::ParsedJson json(value);
-    const snapshot::OrderedJson* const enabled =
-        snapshot::FindField(*json, "enabled");
-    const snapshot::OrderedJson* const target =
-        snapshot::FindField(*json, "target-version");
-    downgrade_.enabled =
-        enabled != nullptr && enabled->is_boolean() && enabled->get<bool>();
-    if (target != nullptr && target->is_string()) {
-      downgrade_.target = target->get<std::string>();
-    }
+    const JsonFields json(value);
+    downgrade_.enabled = json.Bool("enabled").value_or(false);
+    downgrade_.target = json.String("target-version").value_or("");
   }
   return Status::Ok();
 }
@@ -348,10 +342,7 @@ std::string EncodePromotion(MemberId id) {
 
 bool IsPromotion(const raft::ConfChange& change) {
   if (change.type != raft::ConfChangeType::kAddNode) return false;
-  const snapshot::ParsedJson json(change.context);
-  const snapshot::OrderedJson* const mark =
-      snapshot::FindField(*json, "isPromote");
-  return mark != nullptr && mark->is_boolean() && mark->get<bool>();
+  return JsonFields(change.context).Bool("isPromote").value_or(false);
 }
 
 Status Cluster::Check(const raft::ConfChange& change) const {

@@ -1,6 +1,6 @@
 #include "node/state/new_voter.h"
 
-#include "snapshot/go_json.h"
+#include "base/json/fields.h"
 
 namespace strata::node {
 namespace {
@@ -20,9 +20,7 @@ std::string EncodeNewMember(const snapshot::MemberRecord& member,
 
 bool IsAmongOurs(const raft::ConfChange& change) {
   if (change.type != raft::ConfChangeType::kAddLearnerNode) return false;
-  const snapshot::ParsedJson json(change.context);
-  const snapshot::OrderedJson* const field = snapshot::FindField(*json, kField);
-  return field != nullptr && field->is_boolean();
+  return JsonFields(change.context).Bool(kField).has_value();
 }
 
 }  // namespace strata::node

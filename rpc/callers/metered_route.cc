@@ -1,7 +1,6 @@
 #include "rpc/callers/metered_route.h"
 
 #include <functional>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <utility>
@@ -9,7 +8,7 @@
 
 #include "base/base64.h"
 #include "base/etcd_errors.h"
-#include "base/json/json.h"
+#include "base/json/fields.h"
 #include "base/mutex.h"
 #include "rpc/gateway/call_settings.h"
 #include "rpc/gateway/codes.h"
@@ -22,16 +21,15 @@ constexpr size_t kMaxAuditedBodyBytes = 64 << 10;
 // The console's errors are the gateway's, which has the code in its body.
 Status ResultOf(const HttpResponse& response) {
   if (response.status < 400) return Status::Ok();
-  const auto json = JsonFromText(response.body);
-  const auto code = json.find("code");
-  const auto message = json.find("message");
-  if (code == json.end() || !code->is_number_unsigned() ||
-      message == json.end() || !message->is_string()) {
+  const JsonFields json(response.body);
+  const auto code = json.Unsigned("code");
+  const auto message = json.String("message");
+  if (!code || !message) {
     return Status(
         response.status == 403 ? Code::kPermissionDenied : Code::kUnknown,
         response.body);
   }
-  return ReceivedError(code->get<Code>(), message->get<std::string>());
+  return ReceivedError(static_cast<Code>(*code), *message);
 }
 
 class MeteredExchange : public HttpSink {
@@ -113,11 +111,11 @@ class MeteredExchange : public HttpSink {
   }
 
   void AuditKeys() REQUIRES(mutex_) {
-    const auto json = JsonFromText(body_);
+    const JsonFields json(body_);
     for (const char* const name : {"key", "prefix"}) {
-      const auto field = json.find(name);
-      if (field == json.end() || !field->is_string()) continue;
-      const auto bytes = DecodeAnyBase64(field->get<std::string>());
+      const auto field = json.String(name);
+      if (!field) continue;
+      const auto bytes = DecodeAnyBase64(*field);
       if (bytes.ok()) call_.record->AddRequestField(name, *bytes);
     }
   }

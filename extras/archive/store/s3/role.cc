@@ -2,11 +2,10 @@
 
 #include <algorithm>
 #include <limits>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "base/format.h"
-#include "base/json/json.h"
+#include "base/json/fields.h"
 #include "base/posix/pipes.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -130,12 +129,10 @@ rpc::FetchRequest SessionRequest(const Role& role, const std::string& token) {
 // STS responds in XML, and an agent in JSON.
 StatusOr<Session> ParseSession(const Role& role, const std::string& body) {
   const bool is_xml = role.kind == Role::Kind::kWebIdentity;
-  const auto json = JsonFromText(body);
+  const JsonFields json(body);
   const auto field = [&](const char* name) {
     if (is_xml) return Trimmed(ElementText(body, name));
-    const auto found = json.find(name);
-    return found != json.end() && found->is_string() ? found->get<std::string>()
-                                                     : std::string();
+    return json.String(name).value_or("");
   };
   Credentials credentials = {
       .access_key_id = field("AccessKeyId"),
