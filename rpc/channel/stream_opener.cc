@@ -9,8 +9,8 @@
 namespace strata::client {
 namespace {
 
-constexpr Duration kBackoffMin = std::chrono::milliseconds(25);
-constexpr Duration kBackoffMax = std::chrono::milliseconds(250);
+constexpr Duration kReopenPauseMin = std::chrono::milliseconds(25);
+constexpr Duration kReopenPauseMax = std::chrono::milliseconds(250);
 // Consecutive new tokens that may be refused before the error is reported.
 constexpr int kTokenRefusalsMax = 20;
 
@@ -76,7 +76,7 @@ bool StreamOpener::IsRetryable(const Status& error) {
 bool StreamOpener::Retry(const Status& error) {
   if (!IsRetryable(error)) return false;
   if (backing_off()) return true;
-  backoff_ = std::clamp(2 * backoff_, kBackoffMin, kBackoffMax);
+  backoff_ = std::clamp(2 * backoff_, kReopenPauseMin, kReopenPauseMax);
   timer_ = channel_->loop()->After(backoff_, [this] {
     timer_ = 0;
     reopen_();

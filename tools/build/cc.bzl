@@ -13,18 +13,36 @@ _SCRIPT = "//tools/build:unit.py"
 # gcc takes every file of a unit for a header, and would warn of the linkage of its types.
 _COPTS = [CXX_STANDARD, "-Wno-subobject-linkage"]
 
+# gcc spends a fifth of its optimizing at -O1 on these passes, and they gain the least. clang knows none of them.
+# Without them gcc cannot rule out impossible paths, and would warn of accesses on those.
+_WITHOUT_COSTLY_PASSES = select({
+    "//tools/build:clang": [],
+    "//conditions:default": [
+        "-fno-inline-functions-called-once",
+        "-fno-thread-jumps",
+        "-fno-tree-dominator-opts",
+        "-fno-tree-pta",
+        "-Wno-array-bounds",
+        "-Wno-restrict",
+        "-Wno-stringop-overflow",
+        "-Wno-stringop-overread",
+        "-Wno-use-after-free",
+    ],
+})
+
 # The flags of each level of optimization; "" is the build's own. gcc accepts a precompiled header only
 # at the level at which it was made. Except on Debian, glibc warns of _FORTIFY_SOURCE at -O0.
 _LEVELS = {
     "": [],
     "-O0": ["-O0", "-U_FORTIFY_SOURCE"],
-    "-O1": ["-O1", "-Wno-maybe-uninitialized"],
+    "-O1": ["-O1", "-Wno-maybe-uninitialized"] + _WITHOUT_COSTLY_PASSES,
 }
 
 # Folders and targets at -O1, because their code runs rarely, or mostly waits for a disk or the network.
 # Not -O0: the linker could then choose their copy of a standard template for the hot paths too.
 _QUICK = [
     "//base/cli",
+    "//base/json:json",
     "//bench/commands",
     "//bench/report",
     "//cmd",
@@ -46,17 +64,18 @@ _QUICK = [
     "//node/replication/standby",
     "//node:directory",
     "//node:members",
-    "//node:restore",
+    "//node:read_only_store",
     "//node:shared_replication",
-    "//node:start_plan",
     "//plugins/postgres",
+    "//rpc/api:message_table",
     "//rpc/discovery",
     "//rpc/http:client",
     "//rpc/locks",
     "//rpc/members",
-    "//rpc/monitor:member_metrics",
     "//rpc/monitor:metrics",
     "//rpc/x509",
+    "//rpc:port_mux",
+    "//rpc:services",
     "//server",
     "//snapshot:snap_file",
     "//tests/correctness/whole",
@@ -74,7 +93,7 @@ _UNOPTIMIZED = [
 _WITH_MESSAGES = [
     "//cmd/ctl:command",
     "//cmd/ctl/output:output",
-    "//server:options",
+    "//server:server",
     "//node/proto:messages_cc",
     "//node/proto:services_cc",
     "//rpc:services",
