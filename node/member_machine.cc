@@ -128,6 +128,7 @@ void MemberMachine::Apply(std::span<const raft::CommittedEntry> entries) {
 std::optional<StatusOr<PlainWrite::Result>> MemberMachine::WriteNow(
     const PlainWrite& write, std::optional<bool> sync) {
   if (IsHalted() || !applier_.AdmitsAll()) return std::nullopt;
+  if (Status fits = proposals_->memory().Check(write); !fits.ok()) return fits;
   const Time began = loop_->Now();
   const int64_t micros = clock_.MicrosAt(began);
   const auto space = proposals_->TryAdmit(write, micros, &written_.data);

@@ -90,6 +90,8 @@ void Proposals::Propose(Term required_term,
   } else if (Status guards = ReplaceGuards(request, proposal.get());
              !guards.ok()) {
     proposal->reply(std::move(guards));
+  } else if (Status memory = memory_.Admit(proposal.get()); !memory.ok()) {
+    proposal->reply(std::move(memory));
   } else {
     ProposeWithSpace(std::move(proposal));
   }

@@ -23,13 +23,14 @@
 #include "node/state/apply_result.h"
 #include "node/state/log_place.h"
 #include "node/state/plain_write.h"
+#include "node/write_memory.h"
 
 namespace strata::node {
 
 // Every request enters the log through this class, which assigns its id and
 // passes it to the replicator. A request is refused if it is too large, if it
-// exceeds the quota or the disk, or if the backlog is too long. Any thread,
-// except for the methods that Consensus binds to the loop.
+// exceeds the quota, the disk or the memory, or if the backlog is too long. Any
+// thread, except for the methods that Consensus binds to the loop.
 //
 // Every put passes through here, so this object holds the state that Propose
 // needs.
@@ -98,6 +99,7 @@ class Proposals final : public Consensus {
   bool IsFarBehind() const;
   IdGenerator* ids() { return &ids_; }
   const QuotaRoom& quota() const { return quota_; }
+  const WriteMemory& memory() const { return memory_; }
 
  private:
   StatusOr<ApplyResult> ReplyWhenHalted(
@@ -115,6 +117,7 @@ class Proposals final : public Consensus {
   SpaceGate* const space_;  // null: disk space is not watched
   const Grow grow_;
   const QuotaRoom quota_;
+  const WriteMemory memory_{store_};
   const uint64_t max_request_bytes_;
   const uint64_t max_memtable_bytes_;
   const uint64_t max_applied_gap_;

@@ -5,7 +5,6 @@
 #include <optional>
 #include <variant>
 
-#include "base/host/memory_reserve.h"
 #include "engine/errors.h"
 #include "engine/history/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
@@ -40,9 +39,6 @@ std::shared_ptr<Reply<bool>> WhenSwept(engine::Store* store) {
   });
   return done;
 }
-
-// The log, the memtable and the flush each copy a request.
-constexpr uint64_t kCopiesOfRequest = 4;
 
 constexpr int kAuthAttempts = 10;
 
@@ -91,10 +87,7 @@ void NodeDb::WriteGroup(std::span<GroupedWrite> writes) {
     node_->auth()->NameRoot(write.request);
     bytes += write.request->ByteSizeLong();
   }
-  const uint64_t needed = kCopiesOfRequest * bytes;
-  admitted = needed > kMemoryReserveBytes && !HasMemoryFor(needed)
-                 ? OutOfMemoryError()
-                 : gate_.Enter(bytes, /*may_wait=*/true);
+  admitted = gate_.Enter(bytes, /*may_wait=*/true);
   size_t pending = 0;
   for (GroupedWrite& write : writes) {
     if (write.status.ok()) write.status = admitted;
@@ -214,12 +207,6 @@ StatusOr<node::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
   // The owner of the directory has all permissions.
   node_->auth()->NameRoot(request);
   const uint64_t bytes = request->ByteSizeLong();
-  // A write that outgrows the reserve could be neither finished nor undone.
-  if (const uint64_t needed = kCopiesOfRequest * bytes;
-      needed > kMemoryReserveBytes && bytes <= options_.max_request_bytes &&
-      !HasMemoryFor(needed)) {
-    return OutOfMemoryError();
-  }
   // The flusher cannot wait for itself, nor the log for the flusher.
   const bool on_loop = loop_->InLoop();
   RETURN_IF_ERROR(

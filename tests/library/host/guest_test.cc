@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "gtest/gtest.h"
 #include "strata/client.h"
 #include "strata/db.h"
@@ -55,6 +56,14 @@ rlim_t AddressSpaceInUse() {
   rlim_t pages = 0;
   std::ifstream("/proc/self/statm") >> pages;
   return pages * getpagesize();
+}
+
+// Leaves the process this much more heap than it has.
+void LimitHeap(rlim_t more) {
+  rlim_t pages = 0;
+  std::ifstream statm("/proc/self/statm");
+  for (int field = 0; field < 6; ++field) statm >> pages;
+  SetLimit(RLIMIT_DATA, pages * getpagesize() + more);
 }
 
 class GuestTest : public testing::Test {
@@ -330,6 +339,71 @@ TEST_F(GuestTest, SurvivesTheAddressSpaceLimit) {
     SetLimit(RLIMIT_AS, AddressSpaceInUse() + (256 << 20));
     const auto db = Db::Open("db", {.max_tail_bytes = 32 << 20}).value();
     WriteThroughLimit(db.get(), RLIMIT_AS, AddressSpaceInUse() / 2);
+  });
+}
+
+// As one write, these keys need more than kHeapBytes. A tenth of them fits.
+constexpr int kManyKeys = 800'000;
+constexpr rlim_t kHeapBytes = 220 << 20;
+
+// The keys n/0/... to n/9/..., from `first` to before `end`.
+WriteBatch PutsOfTenths(int first, int end) {
+  WriteBatch batch;
+  for (int tenth = first; tenth < end; ++tenth) {
+    for (int i = 0; i < kManyKeys / 10; ++i)
+      batch.Put(Format("n/{}/{:06}", tenth, i), "1");
+  }
+  return batch;
+}
+
+void ExpectRefusedForMemory(const Status& status) {
+  EXPECT_EQ(status.code(), Code::kResourceExhausted) << status;
+  EXPECT_EQ(status.reason(), Reason::kShortage) << status;
+  EXPECT_TRUE(status.message().contains("MiB of memory")) << status;
+}
+
+class LargeWriteTest : public GuestTest,
+                       public testing::WithParamInterface<bool> {
+ protected:
+  // Runs `body` with little memory, and ends it as a crash would.
+  static void WithLittleMemory(const std::function<void(Db*)>& body) {
+    InChild([&] {
+      LimitHeap(kHeapBytes);
+      auto db = Db::Open("db", {.shared = GetParam()});
+      ASSERT_EQ(db.status(), Status::Ok());
+      body(db->release());
+    });
+  }
+};
+
+INSTANTIATE_TEST_SUITE_P(Shared, LargeWriteTest, testing::Bool());
+
+TEST_P(LargeWriteTest, IsRefusedBeforeItIsLoggedAndWorksInParts) {
+  WithLittleMemory([](Db* db) {
+    const Revision before = db->revision();
+    ExpectRefusedForMemory(db->Write(PutsOfTenths(0, 4)).status());
+    EXPECT_EQ(db->revision(), before);
+  });
+  InChild([] {
+    const auto db = Db::Open("db").value();
+    for (int tenth = 0; tenth < 10; ++tenth)
+      ASSERT_EQ(db->Write(PutsOfTenths(tenth, tenth + 1)).status(),
+                Status::Ok());
+  });
+  WithLittleMemory([](Db* db) {
+    const DeleteRangeRequest all = {.range = {"n/", "n0"}};
+    ExpectRefusedForMemory(db->DeleteRange(all).status());
+    TxnRequest otherwise;
+    otherwise.compare.push_back({.range = {.key = "n/0/000000"}});
+    otherwise.failure.emplace_back(all);
+    ExpectRefusedForMemory(db->Txn(otherwise).status());
+    const auto part = db->DeleteRange({.range = {"n/0", "n/1"}});
+    ASSERT_EQ(part.status(), Status::Ok());
+    EXPECT_EQ(part->deleted, kManyKeys / 10);
+  });
+  WithLittleMemory([](Db* db) {
+    EXPECT_EQ(db->Put("next", "write").status(), Status::Ok());
+    EXPECT_EQ(db->GetStats()->keys, kManyKeys / 10 * 9 + 1);
   });
 }
 

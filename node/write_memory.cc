@@ -1,0 +1,147 @@
+#include "node/write_memory.h"
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "base/format.h"
+#include "base/host/memory_reserve.h"
+#include "base/memory.h"
+#include "base/shortage.h"
+#include "engine/key_value.h"
+#include "engine/read/range.h"
+#include "engine/store/pinned_reader.h"
+#include "node/proto/raft_internal.pb.h"
+
+namespace strata::node {
+namespace {
+
+// The log, the memtable, the index and the flush each copy the bytes.
+constexpr uint64_t kCopiesOfBytes = 4;
+// Besides those copies. Both are measured, with a replay, which needs the most.
+constexpr uint64_t kBytesPerOperation = 640;
+constexpr uint64_t kBytesPerKeyOfRange = 384;
+// A flush needs this multiple of its memtable, which is allocated already.
+constexpr uint64_t kFlushPerMemtableByte = 2;
+// This many keys at each end of a range stand for the size of all its keys.
+constexpr int64_t kSampledKeys = 16;
+
+// A limit of the process fails the probe. A control group and the machine would
+// kill the process instead.
+bool CanGet(uint64_t bytes) {
+  const uint64_t free = FreeMemoryBytes();  // 0 without /proc
+  return (free == 0 || bytes <= free) && HasMemoryFor(bytes);
+}
+
+}  // namespace
+
+// An estimate of the memory that one write takes until it is flushed.
+class WriteMemory::Need {
+ public:
+  Need(const engine::Store* store, uint64_t request_bytes)
+      : store_(store), bytes_(kCopiesOfBytes * request_bytes) {}
+
+  void AddOperations(uint64_t count) { bytes_ += count * kBytesPerOperation; }
+
+  // A read that fails adds nothing, because the write will meet the same error.
+  void AddDelete(const KeyRange& range) {
+    if (range.single()) return;
+    const std::shared_ptr<engine::PinnedReader> reader = store_->Pin();
+    const auto all = Read(*reader, {.range = range, .count_only = true});
+    if (!all.ok()) return;
+    const auto count = static_cast<uint64_t>(all->count);
+    bytes_ += count * kBytesPerKeyOfRange;
+    if (all->count > 2 * kSampledKeys)
+      bytes_ += count * kCopiesOfBytes * MeanKeyBytes(*reader, range);
+  }
+
+  // Either branch may be taken.
+  void AddTxn(const etcdserverpb::TxnRequest& txn) {
+    Need success(store_, 0), failure(store_, 0);
+    success.AddBranch(txn.success());
+    failure.AddBranch(txn.failure());
+    bytes_ += std::max(success.bytes_, failure.bytes_);
+  }
+
+  uint64_t bytes() const { return bytes_; }
+  bool is_small() const { return bytes_ <= kMemoryReserveBytes; }
+
+ private:
+  void AddBranch(
+      const google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>& ops) {
+    AddOperations(ops.size());
+    for (const etcdserverpb::RequestOp& op : ops) {
+      if (op.has_request_txn()) AddTxn(op.request_txn());
+      if (!op.has_request_delete_range()) continue;
+      const etcdserverpb::DeleteRangeRequest& erase = op.request_delete_range();
+      AddDelete({erase.key(), erase.range_end()});
+    }
+  }
+
+  static uint64_t MeanKeyBytes(const engine::PinnedReader& reader,
+                               const KeyRange& range) {
+    uint64_t bytes = 0;
+    for (const SortOrder order : {SortOrder::kNone, SortOrder::kDescend}) {
+      const auto sample = Read(reader, {.range = range,
+                                        .limit = kSampledKeys,
+                                        .sort_order = order,
+                                        .keys_only = true,
+                                        .uncounted = true});
+      if (!sample.ok()) continue;
+      for (const std::string_view row : sample->kvs) {
+        const StatusOr<KeyValue> kv = engine::DecodeKeyValue(row);
+        if (kv.ok()) bytes += kv->key.size();
+      }
+    }
+    return bytes / (2 * kSampledKeys);
+  }
+
+  // Unlike Store::Range, it does not count as a read in the statistics.
+  static StatusOr<RangeResult> Read(const engine::PinnedReader& reader,
+                                    const RangeRequest& request) {
+    return engine::ReadRange(*reader.keyspace(), request, std::nullopt);
+  }
+
+  const engine::Store* store_;
+  uint64_t bytes_;
+};
+
+Status WriteMemory::Check(const PlainWrite& write) const {
+  Need need(store_, write.EncodedBytes({}));
+  need.AddOperations(write.batch_keys().size());
+  if (write.erase() != nullptr) need.AddDelete(write.erase()->range);
+  return need.is_small() ? Status::Ok() : Check(need, *admitted_bytes_);
+}
+
+Status WriteMemory::Admit(Proposal* proposal) const {
+  const etcdserverpb::InternalRaftRequest& request = *proposal->request;
+  Need need(store_, proposal->bytes);
+  if (request.has_txn()) need.AddTxn(request.txn());
+  if (request.has_delete_range()) {
+    need.AddDelete(
+        {request.delete_range().key(), request.delete_range().range_end()});
+  }
+  if (need.is_small()) return Status::Ok();
+  proposal->reply =
+      [admitted = admitted_bytes_, bytes = need.bytes(),
+       reply = std::move(proposal->reply)](StatusOr<ApplyResult> result) {
+        *admitted -= bytes;
+        reply(std::move(result));
+      };
+  return Check(need, admitted_bytes_->fetch_add(need.bytes()));
+}
+
+Status WriteMemory::Check(const Need& need, uint64_t admitted_bytes) const {
+  const uint64_t earlier =
+      admitted_bytes + kFlushPerMemtableByte * store_->memtable_bytes();
+  if (CanGet(need.bytes() + earlier)) return Status::Ok();
+  return ShortageError(
+             Format("the write needs about {} MiB of memory, which "
+                    "the process does not have now; nothing was written",
+                    need.bytes() >> 20))
+      .WithHint(
+          "write or delete less at a time, or give the process more memory");
+}
+
+}  // namespace strata::node
