@@ -7,6 +7,7 @@
 template class std::basic_string<char>;
 
 #if _GLIBCXX_RELEASE == 16
+// NOLINTNEXTLINE(bugprone-std-namespace-modification): it adds no name
 namespace std::__format {
 template _Sink_iter<char> __do_vformat_to<char, 1>(_Sink_iter<char>,
                                                    string_view,
