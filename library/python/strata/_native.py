@@ -67,9 +67,11 @@ def from_c_error(error: Any) -> errors.Error:
 def check(error: Any) -> None:
     """Raises the exception for a C function's return value, if there is one."""
     if error:
-        exception = from_c_error(error)
-        lib.strata_free(error)
-        raise exception
+        # In a variable, the exception would form a cycle with this frame, which keeps the callers' data alive.
+        try:
+            raise from_c_error(error)
+        finally:
+            lib.strata_free(error)
 
 
 def output(ctype: str, function: Any, *arguments: Any) -> Any:

@@ -1,12 +1,14 @@
 """The Python interface. The tests of AnyStore run on an embedded store, a member, two servers and PostgreSQL."""
 import collections.abc
 import concurrent.futures
+import contextlib
 import copy
 import gc
 import pickle
 import time
 import urllib.request
 import uuid
+import weakref
 
 import stores  # sets sys.path
 
@@ -259,6 +261,21 @@ class AnyStore:
         self.db.get_lease(granted.id).revoke()
         self.db.close()  # from here on only the TTL of a grant or a renewal counts
         self.assertEqual((False, True), (granted.lost, unknown.lost))
+
+    def test_a_refused_batch_is_freed_without_the_collector(self) -> None:
+        def fail():
+            local = set()
+            held.append(weakref.ref(local))
+            with self.db.batch() as batch:
+                batch.put(b"", b"a batch cannot have an empty key")
+
+        held = []
+        gc.disable()
+        self.addCleanup(gc.enable)
+        with contextlib.suppress(strata.InvalidArgumentError):
+            fail()
+            self.fail("the batch was written")
+        self.assertIsNone(held[0]())
 
     def test_errors_name_the_limit(self):
         for size in (1600 << 10, 2 << 20):
