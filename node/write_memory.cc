@@ -17,9 +17,8 @@
 namespace strata::node {
 namespace {
 
-// The log, the memtable, the index and the flush each copy the bytes.
-constexpr uint64_t kCopiesOfBytes = 4;
-// Besides those copies. Both are measured, with a replay, which needs the most.
+// What a write needs besides the copies of its bytes. A replay needs the most,
+// so both figures are upper estimates for a replay.
 constexpr uint64_t kBytesPerOperation = 640;
 constexpr uint64_t kBytesPerKeyOfRange = 384;
 // A flush needs this multiple of its memtable, which is allocated already.
@@ -27,8 +26,8 @@ constexpr uint64_t kFlushPerMemtableByte = 2;
 // This many keys at each end of a range stand for the size of all its keys.
 constexpr int64_t kSampledKeys = 16;
 
-// A limit of the process fails the probe. A control group and the machine would
-// kill the process instead.
+// HasMemoryFor notices only a limit of the process, such as RLIMIT_DATA. A
+// container or the machine would grant the memory, and kill the process later.
 bool CanGet(uint64_t bytes) {
   const uint64_t free = FreeMemoryBytes();  // 0 without /proc
   return (free == 0 || bytes <= free) && HasMemoryFor(bytes);

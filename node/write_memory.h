@@ -19,6 +19,9 @@ namespace strata::node {
 // admitted, without a system call. A refusal is a ShortageError. Thread-safe.
 class WriteMemory {
  public:
+  // The log, the memtable, the index and the flush each copy a write's bytes.
+  static constexpr uint64_t kCopiesOfBytes = 4;
+
   // `store` outlives this object.
   explicit WriteMemory(const engine::Store* store) : store_(store) {}
 

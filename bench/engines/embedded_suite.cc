@@ -579,7 +579,7 @@ class EmbeddedSuite {
   std::unique_ptr<StoreReader> reader_;
   uint32_t paced_version_ = kFirstPacedVersion;
   uint64_t queue_head_ = 0;
-  // What a stage has found on its way, for the rows that report it.
+  // Figures that a stage measures in passing, and that later rows report.
   double written_per_put_ = 0;
   uint64_t scan_growth_bytes_ = 0;
   uint64_t memory_limit_bytes_ = 0;

@@ -5,6 +5,7 @@
 #include <optional>
 #include <variant>
 
+#include "base/host/memory_reserve.h"
 #include "engine/errors.h"
 #include "engine/history/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
@@ -19,6 +20,7 @@
 #include "node/state/count_guard.h"
 #include "node/state/quota.h"
 #include "node/state/validate.h"
+#include "node/write_memory.h"
 
 namespace strata::embed {
 
@@ -87,7 +89,12 @@ void NodeDb::WriteGroup(std::span<GroupedWrite> writes) {
     node_->auth()->NameRoot(write.request);
     bytes += write.request->ByteSizeLong();
   }
-  admitted = gate_.Enter(bytes, /*may_wait=*/true);
+  // The node admits each small write by itself, but the group is logged at
+  // once.
+  const uint64_t needed = node::WriteMemory::kCopiesOfBytes * bytes;
+  admitted = needed > kMemoryReserveBytes && !HasMemoryFor(needed)
+                 ? OutOfMemoryError()
+                 : gate_.Enter(bytes, /*may_wait=*/true);
   size_t pending = 0;
   for (GroupedWrite& write : writes) {
     if (write.status.ok()) write.status = admitted;

@@ -13,8 +13,8 @@ _SCRIPT = "//tools/build:unit.py"
 # gcc takes every file of a unit for a header, and would warn of the linkage of its types.
 _COPTS = [CXX_STANDARD, "-Wno-subobject-linkage"]
 
-# gcc spends a fifth of its optimizing at -O1 on these passes, and they gain the least. clang knows none of them.
-# Without them gcc cannot rule out impossible paths, and would warn of accesses on those.
+# gcc spends a fifth of its optimizing at -O1 on these four passes. clang has no such flags.
+# Without the passes, gcc cannot rule out impossible paths, and would warn of the accesses on those paths.
 _WITHOUT_COSTLY_PASSES = select({
     "//tools/build:clang": [],
     "//conditions:default": [
