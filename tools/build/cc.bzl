@@ -14,7 +14,6 @@ _SCRIPT = "//tools/build:unit.py"
 _COPTS = [CXX_STANDARD, "-Wno-subobject-linkage"]
 
 # gcc spends a fifth of its optimizing at -O1 on these four passes. clang has no such flags.
-# Without the passes, gcc cannot rule out impossible paths, and would warn of the accesses on those paths.
 _WITHOUT_COSTLY_PASSES = select({
     "//tools/build:clang": [],
     "//conditions:default": [
@@ -22,11 +21,6 @@ _WITHOUT_COSTLY_PASSES = select({
         "-fno-thread-jumps",
         "-fno-tree-dominator-opts",
         "-fno-tree-pta",
-        "-Wno-array-bounds",
-        "-Wno-restrict",
-        "-Wno-stringop-overflow",
-        "-Wno-stringop-overread",
-        "-Wno-use-after-free",
     ],
 })
 

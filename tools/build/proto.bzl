@@ -46,7 +46,7 @@ def cc_proto_gen(name, srcs, together = [], deps = [], visibility = None):
     Args:
       name: a cc_library; `name`_protos is the filegroup of the sources.
       srcs: .proto files of this package, imported as strata/PACKAGE/NAME.
-      together: those of `srcs` that are compiled, and so linked, as one unit before protobuf 22.
+      together: lists of `srcs`. Each is compiled, and so linked, as one unit before protobuf 22.
       deps: other cc_proto_gen targets whose files these import, as "//pkg:name".
       visibility: of the library and of the filegroup.
     """
@@ -56,18 +56,20 @@ def cc_proto_gen(name, srcs, together = [], deps = [], visibility = None):
         visibility = visibility,
     )
     hdrs, ccs = _generate(name, srcs, [":" + name + "_protos"], "--cpp_out=", ".pb")
-    joined = [src.replace(".proto", ".pb.cc") for src in together]
-    if joined and not SINCE_22:
+    for number, group in enumerate([] if SINCE_22 else together):
+        joined = [src.replace(".proto", ".pb.cc") for src in group]
+        unit = "{}_{}".format(name, number)
+
         # Each file has two static arrays with these names. Later versions keep adding others.
         native.genrule(
-            name = name + "_unit",
+            name = unit,
             srcs = joined,
-            outs = [name + ".unit.cc"],
+            outs = [unit + ".unit.cc"],
             cmd = r"""for file in $(SRCS); do
                 sed -E "s/\b(schemas|file_default_instances)\b/&_$$(basename $$file .pb.cc)/g" $$file
             done >$@""",
         )
-        ccs = [name + "_unit"] + [cc for cc in ccs if cc not in joined]
+        ccs = [unit] + [cc for cc in ccs if cc not in joined]
     cc_library(
         name = name,
         srcs = ccs,

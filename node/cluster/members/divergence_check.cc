@@ -128,9 +128,10 @@ void DivergenceCheck::CheckKeys() {
 
 void DivergenceCheck::Blame(const Agreement& agreement, std::string_view what) {
   const size_t majority = member_->cluster.membership().members.size() / 2 + 1;
-  std::vector<MemberId> wrong = {MemberId()};
-  if (agreement.equal.size() + 1 >= majority) wrong = agreement.different;
-  if (agreement.different.size() >= majority) wrong = {member_->self};
+  const std::vector<MemberId> wrong =
+      agreement.different.size() >= majority   ? std::vector{member_->self}
+      : agreement.equal.size() + 1 >= majority ? agreement.different
+                                               : std::vector{MemberId()};
   for (const MemberId id : wrong) {
     if (member_->cluster.IsRemoved(id)) continue;
     const std::string why =
