@@ -80,6 +80,21 @@ Status CheckBatch(const Batch& batch) {
   return Status::Ok();
 }
 
+Status Backend::WriteParts(const Parts& next) {
+  Batch all, part;
+  for (bool more = true; more; part.Clear()) {
+    ASSIGN_OR_RETURN(more, next(&part));
+    for (const Batch::Change& change : part.changes()) {
+      if (change.erase) {
+        all.Erase(change.table, change.key);
+      } else {
+        all.Put(change.table, change.key, change.value);
+      }
+    }
+  }
+  return Write(all);
+}
+
 StatusOr<ScrubProgress> Backend::ScrubStep(
     uint64_t /*max_bytes*/,
     const std::function<void(const std::string&)>& /*report*/) {

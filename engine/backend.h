@@ -187,6 +187,13 @@ class Backend {
   // When it returns OK, new views have the batch. A batch that fails
   // CheckBatch() is refused and changes nothing, not even later writes.
   virtual Status Write(const Batch& batch) = 0;
+  // One Write of all the changes that `next` supplies. It fills the empty
+  // `part`, which may borrow until its next call, and returns whether more
+  // follow. After its error nothing has changed, and the backend is usable. If
+  // the key table's rows are appended in ascending order, a B+tree holds few
+  // parts in memory.
+  using Parts = std::function<StatusOr<bool>(Batch* part)>;
+  virtual Status WriteParts(const Parts& next);
   virtual Status Sync() = 0;
 
   // Walks everything and reports each fault found (as text naming the place) to

@@ -81,6 +81,7 @@ MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
       max_memtable_bytes_(member->options.max_memtable_bytes),
       quota_(parts.proposals->quota()),
       observer_(member->world.observer),
+      hook_(member->world.apply_hook),
       slow_log_(member->options.warning_apply_duration, loop_,
                 member->world.logger),
       applier_(AppliedTo{.store = store_,
@@ -126,40 +127,84 @@ void MemberMachine::Apply(std::span<const raft::CommittedEntry> entries) {
 }
 
 std::optional<StatusOr<PlainWrite::Result>> MemberMachine::WriteNow(
-    const PlainWrite& write, std::optional<bool> sync) {
+    const PlainWrite& write, SyncTime sync) {
   if (IsHalted() || !applier_.AdmitsAll()) return std::nullopt;
   if (Status fits = proposals_->memory().Check(write); !fits.ok()) return fits;
   const Time began = loop_->Now();
   const int64_t micros = clock_.MicrosAt(began);
-  const auto space = proposals_->TryAdmit(write, micros, &written_.data);
+  if (withheld_ == written_.size()) written_.emplace_back();
+  Written& written = written_[withheld_];
+  raft::Entry& entry = written.entry;
+  const auto space = proposals_->TryAdmit(write, micros, &entry.data);
   if (!space.has_value()) return std::nullopt;
-  const auto committed = proposals_->replicator()->CommitNow(&written_, sync);
+  const auto committed =
+      proposals_->replicator()->CommitNow(&entry, sync == SyncTime::kNow);
   if (!committed.has_value()) return std::nullopt;
   if (!committed->ok()) return *committed;
   if (IsHalted())
     return Undecided(member_->damage.HaltedError(Code::kDataLoss));
-  auto result = applier_.Apply(write, micros, written_.index, written_.term);
-  if (applier_.damage().ok()) {
-    member_->history.AfterApply(written_.index, written_.term, *store_);
-    if (observer_ != nullptr) Observe(written_);
-    applied_.Advance(written_.index, written_.term);
-    duties_.Applied(written_.term);
-  } else {
+  if (withheld_ == 0) store_->Withhold();
+  auto result = applier_.Apply(write, micros, entry.index, entry.term);
+  if (!applier_.damage().ok()) {
     result = ReportDamage();
+  } else {
+    ++withheld_;
+    last_micros_ = micros;
+    written.call = write.call();
+    if (hook_ != nullptr) written.result = result;
+    if (observer_ != nullptr) written.point = PointAt(entry.index, entry.term);
   }
-  EndBatch();
   if (slow_log_.has_logger()) {
     const Duration took = loop_->Now() - began;
-    if (slow_log_.IsSlow(took)) LogSlowWrite(took);
+    if (slow_log_.IsSlow(took)) LogSlowWrite(entry, took);
   }
-  clock_.AwaitStamp(micros);
+  if (sync != SyncTime::kLater) Publish();
   return result;
 }
 
-void MemberMachine::LogSlowWrite(Duration took) {
+Status MemberMachine::SyncWithheld() {
+  if (withheld_ == 0) return Status::Ok();
+  Status synced = proposals_->replicator()->SyncNow();
+  if (synced.ok()) {
+    Publish();
+  } else {
+    withheld_ = 0;
+    store_->FailWithheld(synced);
+  }
+  return synced;
+}
+
+void MemberMachine::Publish() {
+  constexpr size_t kKeptBytes = 2 << 20;
+  const auto entries = std::span(written_).first(std::exchange(withheld_, 0));
+  if (hook_ != nullptr) {
+    for (const Written& each : entries)
+      hook_->OnWritten(each.entry, each.call, each.result);
+  }
+  store_->Publish();
+  if (!entries.empty() && applier_.damage().ok()) {
+    const raft::Entry& last = entries.back().entry;
+    member_->history.AfterApply(last.index, last.term, *store_);
+    for (const Written& each : entries) {
+      if (observer_ == nullptr) break;
+      observer_->OnApplied(each.point, each.entry.type, each.entry.data);
+    }
+    applied_.Advance(last.index, last.term);
+    duties_.Applied(last.term);
+  }
+  size_t kept = 0;
+  for (Written& each : entries) {
+    kept += each.entry.data.capacity();
+    if (kept > kKeptBytes) std::string().swap(each.entry.data);
+  }
+  EndBatch();
+  clock_.AwaitStamp(last_micros_);
+}
+
+void MemberMachine::LogSlowWrite(const raft::Entry& entry, Duration took) {
   slow_log_.RequestTook(took, {{"written to the log and applied", took}}, [&] {
     etcdserverpb::InternalRaftRequest request;
-    CHECK(request.ParseFromString(written_.data));
+    CHECK(request.ParseFromString(entry.data));
     return DescribeRequest(request);
   });
 }
@@ -260,7 +305,7 @@ AppliedPoint MemberMachine::PointAt(LogIndex index, Term term) const {
   const HistoryTracker::Current current = member_->history.current();
   return {.index = index,
           .term = term,
-          .revision = store_->revision(),
+          .revision = store_->written_revision(),
           .history = current.id,
           .epoch = current.epoch,
           .checksum = store_->checksum()};

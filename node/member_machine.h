@@ -5,6 +5,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "base/loop.h"
 #include "base/status.h"
@@ -94,9 +95,10 @@ class MemberMachine final : public raft::Machine {
     return member_->cluster.IsRemoved(member);
   }
 
-  // Node::WriteNow.
-  std::optional<StatusOr<PlainWrite::Result>> WriteNow(
-      const PlainWrite& write, std::optional<bool> sync);
+  // As in Node.
+  std::optional<StatusOr<PlainWrite::Result>> WriteNow(const PlainWrite& write,
+                                                       SyncTime sync);
+  Status SyncWithheld();
 
   // Makes the watches look at the state of the member again.
   void WakeWatchers() { watch_hub_->CallAll(); }
@@ -121,10 +123,20 @@ class MemberMachine final : public raft::Machine {
     Command command;
   };
 
+  // An entry of WriteNow.
+  struct Written {
+    raft::Entry entry;
+    uint64_t call = 0;
+    StatusOr<PlainWrite::Result> result = PlainWrite::Result();
+    AppliedPoint point;  // only for the observer
+  };
+
+  // Shows the withheld entries to readers, and to all who follow the log.
+  void Publish();
   void EndBatch();
   // The error for a request that has met damage while it was applied.
   Status ReportDamage();
-  void LogSlowWrite(Duration took);
+  void LogSlowWrite(const raft::Entry& entry, Duration took);
   void ApplyGroup(std::span<const raft::CommittedEntry> entries);
   // `logged` is null if the entry has a proposal.
   void ApplyOne(const raft::CommittedEntry& entry, const Decoded* logged);
@@ -158,6 +170,7 @@ class MemberMachine final : public raft::Machine {
   const uint64_t max_memtable_bytes_;
   const QuotaRoom quota_;
   EntryObserver* const observer_;  // may be null
+  ApplyHook* const hook_;          // likewise
 
   SlowLog slow_log_;
 
@@ -171,8 +184,12 @@ class MemberMachine final : public raft::Machine {
   uint64_t auth_changes_ = 0;  // auth_->changes() as watchers last saw it
   uint64_t room_ = 0;          // left in the quota for the batch being applied
   std::string encoded_;        // a proposal's request, for the observer
-  raft::Entry written_;        // by WriteNow; reused
-  EntryClock clock_{loop_};    // for WriteNow
+  // For WriteNow. The first withheld_ entries are not published yet, and the
+  // others are kept for their memory.
+  std::vector<Written> written_;
+  size_t withheld_ = 0;
+  int64_t last_micros_ = 0;
+  EntryClock clock_{loop_};
 };
 
 }  // namespace strata::node

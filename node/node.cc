@@ -270,7 +270,7 @@ void NodeImpl::ReadIndex(std::function<void(const Status&)> done) {
 }
 
 void NodeImpl::Submit(etcdserverpb::InternalRaftRequest* request,
-                      std::optional<bool> sync,
+                      const WriteTerms& terms,
                       std::function<void(StatusOr<ApplyResult>)> reply) {
   if (Status open = CheckNotReplaced(); !open.ok() && !IsQuery(*request)) {
     return reply(std::move(open));
@@ -282,25 +282,26 @@ void NodeImpl::Submit(etcdserverpb::InternalRaftRequest* request,
     if (!reserved.ok()) return reply(std::move(reserved));
   }
   if (!publisher_.holding()) {
-    return SubmitPublished(request, sync, std::move(reply));
+    return SubmitPublished(request, terms, std::move(reply));
   }
   publisher_.Await(
-      [this, request, sync, reply = std::move(reply)](const Status& status) {
+      [this, request, terms, reply = std::move(reply)](const Status& status) {
         if (!status.ok()) return reply(status);
-        SubmitPublished(request, sync, reply);
+        SubmitPublished(request, terms, reply);
       });
 }
 
 void NodeImpl::SubmitPublished(
-    etcdserverpb::InternalRaftRequest* request, std::optional<bool> sync,
+    etcdserverpb::InternalRaftRequest* request, const WriteTerms& terms,
     std::function<void(StatusOr<ApplyResult>)> reply) {
-  if (!expiry_.Concerns(*request)) {
-    return proposals_.Propose(Term(), request, std::move(reply), sync);
+  // An expiry would wait for the hold.
+  if (terms.passes_hold || !expiry_.Concerns(*request)) {
+    return proposals_.Propose(Term(), request, std::move(reply), terms);
   }
-  expiry_.Admit(request, [this, request, sync,
+  expiry_.Admit(request, [this, request, terms,
                           reply = std::move(reply)](const Status& status) {
     if (!status.ok()) return reply(status);
-    proposals_.Propose(Term(), request, reply, sync);
+    proposals_.Propose(Term(), request, reply, terms);
   });
 }
 
@@ -355,13 +356,13 @@ snapshot::Membership NodeImpl::membership() const {
   return membership;
 }
 
-void NodeImpl::ProposeWithSync(
-    etcdserverpb::InternalRaftRequest* request, std::optional<bool> sync,
-    std::function<void(StatusOr<ApplyResult>)> reply) {
+void NodeImpl::ProposeWith(etcdserverpb::InternalRaftRequest* request,
+                           const WriteTerms& terms,
+                           std::function<void(StatusOr<ApplyResult>)> reply) {
   if (!request->has_txn() && !request->delete_range().prev_kv()) {
-    return Submit(request, sync, std::move(reply));
+    return Submit(request, terms, std::move(reply));
   }
-  Submit(request, sync,
+  Submit(request, terms,
          [request, reply = std::move(reply)](StatusOr<ApplyResult> result) {
            auto* deferred =
                result.ok() ? std::get_if<DeferredResult>(&*result) : nullptr;

@@ -61,23 +61,31 @@ class Node {
   // thread. Validate first: node/state/validate.h.
   void Propose(etcdserverpb::InternalRaftRequest* request,
                std::function<void(StatusOr<ApplyResult>)> reply) {
-    ProposeWithSync(request, std::nullopt, std::move(reply));
+    ProposeWith(request, {}, std::move(reply));
   }
-  // Like Propose; for `sync` see Proposal::sync.
-  virtual void ProposeWithSync(
-      etcdserverpb::InternalRaftRequest* request, std::optional<bool> sync,
+  virtual void ProposeWith(
+      etcdserverpb::InternalRaftRequest* request, const WriteTerms& terms,
       std::function<void(StatusOr<ApplyResult>)> reply) = 0;
   // Like Propose, but a transaction or delete that returns ranges of keys
   // replies with a DeferredResult, which the caller completes off the loop.
   virtual void ProposeDeferred(
       etcdserverpb::InternalRaftRequest* request,
       std::function<void(StatusOr<ApplyResult>)> reply) = 0;
-  // Logs and applies `write` before it returns, as ProposeWithSync would, but
-  // counts it in no histogram. Empty, without any effect, if the write needs
-  // other members, might be refused, or has to wait: the caller then proposes
-  // it. Bound to the node's loop. REQUIRES: Stop has not been called
+  // False if WriteNow would decline every write. Any thread.
+  virtual bool TakesPlainWrites() const = 0;
+  // Logs and applies `write` before it returns, as Propose would, but counts it
+  // in no histogram. Empty, without any effect, if the write needs other
+  // members, might be refused, or has to wait: the caller then proposes it.
+  //
+  // With SyncTime::kLater it is withheld (Store::Withhold), and so must all
+  // that follow be, until SyncWithheld. The loop must run nothing else until
+  // then. Both are bound to the node's loop. REQUIRES: Stop has not been called
   virtual std::optional<StatusOr<PlainWrite::Result>> WriteNow(
-      const PlainWrite& write, std::optional<bool> sync) = 0;
+      const PlainWrite& write, SyncTime sync) = 0;
+  virtual Status SyncWithheld() = 0;
+  // As in Replicator. Bound to the node's loop.
+  virtual bool HoldWrites() = 0;
+  virtual void ReleaseWrites() = 0;
   // AnswerProbe of node/state/count_guard.h, for this member.
   virtual StatusOr<TxnResult> Probe(const etcdserverpb::TxnRequest& probe,
                                     uint64_t max_ops) const = 0;

@@ -65,9 +65,9 @@ class NodeImpl final : public Node {
   Status Start(DataDir dir);
 
   // Node.
-  void ProposeWithSync(
-      etcdserverpb::InternalRaftRequest* request, std::optional<bool> sync,
-      std::function<void(StatusOr<ApplyResult>)> reply) override;
+  void ProposeWith(etcdserverpb::InternalRaftRequest* request,
+                   const WriteTerms& terms,
+                   std::function<void(StatusOr<ApplyResult>)> reply) override;
   StatusOr<TxnResult> Probe(const etcdserverpb::TxnRequest& probe,
                             uint64_t max_ops) const override {
     return proposals_.Probe(probe, max_ops);
@@ -75,16 +75,22 @@ class NodeImpl final : public Node {
   void ProposeDeferred(
       etcdserverpb::InternalRaftRequest* request,
       std::function<void(StatusOr<ApplyResult>)> reply) override {
-    Submit(request, std::nullopt, std::move(reply));
+    Submit(request, {}, std::move(reply));
   }
-  std::optional<StatusOr<PlainWrite::Result>> WriteNow(
-      const PlainWrite& write, std::optional<bool> sync) override {
-    if (tenants_.gate() != nullptr || expirer()->IsBehind() ||
+  bool TakesPlainWrites() const override {
+    return tenants_.gate() == nullptr && !auth_->store().enabled();
+  }
+  std::optional<StatusOr<PlainWrite::Result>> WriteNow(const PlainWrite& write,
+                                                       SyncTime sync) override {
+    if (!TakesPlainWrites() || expirer()->IsBehind() ||
         !CheckNotReplaced().ok()) {
       return std::nullopt;
     }
     return machine_.WriteNow(write, sync);
   }
+  Status SyncWithheld() override { return machine_.SyncWithheld(); }
+  bool HoldWrites() override { return proposals_.replicator()->HoldWrites(); }
+  void ReleaseWrites() override { proposals_.replicator()->ReleaseWrites(); }
   void ReadIndex(std::function<void(const Status&)> done) override;
   void AwaitCompaction(Revision revision,
                        std::function<void(const Status&)> done) override {
@@ -196,13 +202,13 @@ class NodeImpl final : public Node {
     const EntryObserver* const observer = member_->world.observer;
     return observer == nullptr ? Status::Ok() : observer->Refusal();
   }
-  // ProposeDeferred, with Proposal::sync.
+  // ProposeDeferred, on these terms.
   void Submit(etcdserverpb::InternalRaftRequest* request,
-              std::optional<bool> sync,
+              const WriteTerms& terms,
               std::function<void(StatusOr<ApplyResult>)> reply);
   // The rest of Submit, once the member has published its name.
   void SubmitPublished(etcdserverpb::InternalRaftRequest* request,
-                       std::optional<bool> sync,
+                       const WriteTerms& terms,
                        std::function<void(StatusOr<ApplyResult>)> reply);
 
   // In construction order. The replicators are destroyed first, because they

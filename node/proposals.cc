@@ -41,7 +41,7 @@ Proposals::Proposals(MemberContext* member, const Alarms* alarms,
 
 void Proposals::Propose(Term required_term,
                         etcdserverpb::InternalRaftRequest* request, Reply reply,
-                        std::optional<bool> sync, bool past_quota) {
+                        const WriteTerms& terms, bool past_quota) {
   if (member_->damage.halted()) return reply(ReplyWhenHalted(*request));
   const uint64_t id = ids_.Next();
   if (request->has_v2()) {
@@ -64,7 +64,7 @@ void Proposals::Propose(Term required_term,
   proposal->request = request;
   proposal->bytes = request->ByteSizeLong();
   proposal->required_term = required_term;
-  proposal->sync = sync;
+  proposal->terms = terms;
   proposal->vital = request->has_lease_revoke() || request->has_compaction() ||
                     request->has_alarm() || request->has_lease_checkpoint() ||
                     IsExpiry(*request);
@@ -127,9 +127,9 @@ std::optional<SpaceClaim> Proposals::TryAdmit(const PlainWrite& write,
     return std::nullopt;
   }
   const PlainWrite::Header header = {ids_.Next(), time_micros,
-                                     store_->revision()};
+                                     store_->written_revision()};
   const uint64_t bytes = write.EncodedBytes(header);
-  if (bytes > max_request_bytes_ || bytes > limits::kMaxLogBatchBytes ||
+  if (bytes > max_request_bytes_ || bytes > kMaxProposalBytes ||
       space_ == nullptr || !space_->CheckStall().ok()) {
     return std::nullopt;
   }
@@ -236,7 +236,7 @@ void Proposals::ProposePastQuota(const Request& request,
       [request, done = std::move(done)](const StatusOr<ApplyResult>& result) {
         done(result.status());
       },
-      std::nullopt, /*past_quota=*/true);
+      {}, /*past_quota=*/true);
 }
 
 void Proposals::ProposeChange(raft::ConfChange change,

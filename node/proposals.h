@@ -54,7 +54,7 @@ class Proposals final : public Consensus {
 
   // Node::Propose. `required_term`: as for ProposeOwn; 0 for client requests.
   void Propose(Term required_term, etcdserverpb::InternalRaftRequest* request,
-               Reply reply, std::optional<bool> sync = std::nullopt,
+               Reply reply, const WriteTerms& terms = {},
                bool past_quota = false);
   // Like ProposeOwn, for a small write that must not raise NOSPACE.
   void ProposePastQuota(const Request& request,

@@ -94,6 +94,17 @@ class ReplaceableStore : public engine::Store {
   StatusOr<DeleteRangeResult> DeleteRange(
       const DeleteRangeRequest& request) override;
   StatusOr<TxnResult> Txn(const TxnRequest& request) override;
+  StatusOr<engine::OpsResult> Write(std::string_view ops) override {
+    return current_->Write(ops);
+  }
+  void Withhold() override { current_->Withhold(); }
+  void Publish() override { current_->Publish(); }
+  void FailWithheld(const Status& error) override {
+    current_->FailWithheld(error);
+  }
+  Revision written_revision() const override {
+    return get()->written_revision();
+  }
   Status Compact(Revision revision, std::function<void()> done) override;
   Status ChangeKept(const engine::keep::KeepChange& change, Revision purge_at,
                     const std::function<void()>& done) override {

@@ -108,8 +108,14 @@ class WriteMemory::Need {
 
 Status WriteMemory::Check(const PlainWrite& write) const {
   Need need(store_, write.EncodedBytes({}));
-  need.AddOperations(write.batch_keys().size());
-  if (write.erase() != nullptr) need.AddDelete(write.erase()->range);
+  need.AddOperations(write.operations());
+  if (write.deletes_ranges()) {
+    engine::PlainOp op = write.op();
+    if (!write.is_batch()) need.AddDelete(op.range());
+    for (std::string_view ops = write.ops(); engine::ConsumeOp(&ops, &op);) {
+      need.AddDelete(op.range());
+    }
+  }
   return need.is_small() ? Status::Ok() : Check(need, *admitted_bytes_);
 }
 

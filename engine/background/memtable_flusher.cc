@@ -74,14 +74,18 @@ void MemtableFlusher::EndUnlogged() {
   MaybeFreeze();
 }
 
-void MemtableFlusher::Halt(const Status& damage) {
+void MemtableFlusher::Break(const Status& error) {
   {
     const MutexLock lock(&mutex_);
-    if (broken_.ok()) broken_ = damage;
+    if (broken_.ok()) broken_ = error;
     entry_open_ = false;
     entry_ended_.NotifyAll();
   }
   worker_->Post(this, &MemtableFlusher::AnswerWaiters);
+}
+
+void MemtableFlusher::Halt(const Status& damage) {
+  Break(damage);
   if (options_.on_damage != nullptr)
     options_.on_damage(damage, /*halted=*/true);
 }

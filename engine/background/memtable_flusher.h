@@ -63,8 +63,10 @@ class MemtableFlusher {
   void BeforeFreeze(std::function<void(Memtable*)> complete) {
     before_freeze_ = std::move(complete);
   }
-  // Abandons the open entry, if any, because of `damage`. Nothing is written to
-  // the backend any more, and the store's owner is notified.
+  // Abandons the open entry, if any. Nothing is written to the backend any
+  // more.
+  void Break(const Status& error);
+  // The same because of `damage`, of which the store's owner is notified.
   void Halt(const Status& damage);
 
   // --- any thread ---

@@ -29,7 +29,7 @@ struct SharedRow final : RowMemory {
 
 StatusOr<KeyCopy> CopyOne(const Keyspace& keyspace, std::string_view key,
                           Revision revision, std::optional<Revision> compacted,
-                          bool may_guess) {
+                          std::optional<Revision> current, bool may_guess) {
   using Found = KeyIndex::Found;
   RecordBuffer buffer;
   KeyRecord record;
@@ -37,10 +37,10 @@ StatusOr<KeyCopy> CopyOne(const Keyspace& keyspace, std::string_view key,
   std::shared_ptr<const ReadState> state;
   {
     const ReaderLock lock(&keyspace.lock);
-    const Revision current = keyspace.revision();
-    const Revision at = revision > Revision(0) ? revision : current;
+    const Revision last = current.value_or(keyspace.revision());
+    const Revision at = revision > Revision(0) ? revision : last;
     RETURN_IF_ERROR(
-        CheckRevision(at, current, compacted.value_or(keyspace.compacted)));
+        CheckRevision(at, last, compacted.value_or(keyspace.compacted)));
     const KeyIndex& index = keyspace.index;
     if (may_guess && keyspace.state->view->mapped() != nullptr) {
       ASSIGN_OR_RETURN(found, index.FindOrGuess(key, at, &buffer, &record));
@@ -64,7 +64,8 @@ StatusOr<KeyCopy> CopyOne(const Keyspace& keyspace, std::string_view key,
   if (!reader.ReadOneFromItsPlace(&kv)) {
     // A wrong guess is another key's row, which a compaction may have erased.
     if (found == Found::kGuess)
-      return CopyOne(keyspace, key, revision, compacted, /*may_guess=*/false);
+      return CopyOne(keyspace, key, revision, compacted, current,
+                     /*may_guess=*/false);
     RETURN_IF_ERROR(reader.Read({&kv, 1}, /*max_bytes=*/SIZE_MAX).status());
   }
   return memory.Release(kv);
@@ -74,10 +75,12 @@ StatusOr<KeyCopy> CopyOne(const Keyspace& keyspace, std::string_view key,
 
 StatusOr<KeyCopy> ReadKeyCopy(const Keyspace& keyspace, std::string_view key,
                               Revision revision,
-                              std::optional<Revision> compacted) {
+                              std::optional<Revision> compacted,
+                              std::optional<Revision> current) {
   return keyspace.damage->Run(
       [&] {
-        return CopyOne(keyspace, key, revision, compacted, /*may_guess=*/true);
+        return CopyOne(keyspace, key, revision, compacted, current,
+                       /*may_guess=*/true);
       },
       DamageRecovery::Wait::kIfShort);
 }

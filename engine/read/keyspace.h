@@ -48,6 +48,11 @@ struct Keyspace {
   Revision revision() const {
     return Revision(newest.load(std::memory_order_acquire));
   }
+  // Includes the revisions that are withheld (Store::Withhold).
+  Revision written() const {
+    return std::max(Revision(withheld.load(std::memory_order_acquire)),
+                    revision());
+  }
   Revision compact_revision() const {
     const ReaderLock shared(&lock);
     return compacted;
@@ -106,6 +111,7 @@ struct Keyspace {
 
   // The revision that reads see. Written by the apply thread.
   std::atomic<int64_t> newest{1};
+  std::atomic<int64_t> withheld{0};  // the last revision that ever was
   mutable ThreadShards ranges;
   mutable SpareCursors cursors{this};
   mutable TimeTree recent_times;

@@ -54,8 +54,28 @@ void AppliedState::EndEntry(LogIndex index, Term term) {
   stamp_ = {};
   if (halted_) return;
   CHECK_EQ(changes_, 0u);
+  if (withholds_) {
+    BeginEntry();
+    last_withheld_ = {index, term};
+    return;
+  }
   memtable_ = nullptr;
   flusher_.EndEntry(index, term, checksum_);
+}
+
+void AppliedState::Publish() {
+  withholds_ = false;
+  keyspace_.newest.store(keyspace_.written().value(),
+                         std::memory_order_release);
+  if (const auto last = std::exchange(last_withheld_, std::nullopt)) {
+    EndEntry(last->first, last->second);
+  }
+}
+
+void AppliedState::FailWithheld(const Status& error) {
+  halted_ = true;
+  memtable_ = nullptr;
+  flusher_.Break(error);
 }
 
 // Leaves out what differs between healthy members: a lease's time depends on
@@ -73,14 +93,15 @@ void AppliedState::AddToChecksum(Table table, std::string_view key,
 
 inline ChangeId AppliedState::NextChange() {
   CHECK_LT(changes_, UINT32_MAX);
-  return {keyspace_.revision() + 1, changes_++};
+  return {keyspace_.written() + 1, changes_++};
 }
 
 Revision AppliedState::EndChanges() {
   const Revision now = ReadRevision();
   if (changes_ > 0 && stamp_.known()) memtable_->AddStamp(now, stamp_);
   changes_ = 0;
-  keyspace_.newest.store(now.value(), std::memory_order_release);
+  (withholds_ ? keyspace_.withheld : keyspace_.newest)
+      .store(now.value(), std::memory_order_release);
   return now;
 }
 
@@ -143,6 +164,32 @@ Status AppliedState::AddPut(const PutRequest& request, PutResult* result) {
   result->revision = ReadRevision();
   if (!request.prev_kv && !prev.empty()) prev = {};
   return Status::Ok();
+}
+
+Status AppliedState::CheckPut(const PlainOp& put) const {
+  if (!put.ignore_lease) return CheckLease(put.lease);
+  ASSIGN_OR_RETURN(
+      const RangeResult found,
+      ReadRange(keyspace_, {.range = put.range(), .count_only = true},
+                ReadRevision()));
+  return found.count == 0 ? errors::KeyNotFound() : Status::Ok();
+}
+
+StatusOr<OpsResult> AppliedState::WriteOps(std::string_view ops) {
+  return ApplyAlone<OpsResult>([&](OpsResult* result) -> Status {
+    PlainOp op;
+    for (std::string_view rest = ops; ConsumeOp(&rest, &op);) {
+      if (!op.deletes) RETURN_IF_ERROR(CheckPut(op));
+    }
+    PutResult put;
+    DeleteRangeResult erased;
+    for (std::string_view rest = ops; ConsumeOp(&rest, &op);) {
+      RETURN_IF_ERROR(op.deletes ? AddDeletes({.range = op.range()}, &erased)
+                                 : AddPut(op.put(), &put));
+    }
+    *result = {.revision = ReadRevision(), .changed = changes_ > 0};
+    return Status::Ok();
+  });
 }
 
 // An entry that etcd has proposed may have any TTL, and has no time.

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/logger.h"
@@ -20,6 +21,7 @@
 #include "engine/store/damage_handler.h"
 #include "engine/store/deadlines.h"
 #include "engine/store/lease_table.h"
+#include "engine/store/plain_ops.h"
 #include "engine/store/range_usage.h"
 #include "engine/store/restore.h"
 #include "engine/store_options.h"
@@ -69,6 +71,7 @@ class AppliedState {
   const Stamp& stamp() const { return stamp_; }
   StatusOr<PutResult> Put(const PutRequest& request);
   StatusOr<DeleteRangeResult> DeleteRange(const DeleteRangeRequest& request);
+  StatusOr<OpsResult> WriteOps(std::string_view ops);
   Status GrantLease(const LeaseRecord& lease);
   StatusOr<Revision> RevokeLease(LeaseId id);
   // `stored`: whether to write the checkpoint to the lease's record too.
@@ -80,6 +83,9 @@ class AppliedState {
   StatusOr<Revision> SetCompacted(Revision revision);
 
   void EndEntry(LogIndex index, Term term);
+  void Withhold() { withholds_ = true; }
+  void Publish();
+  void FailWithheld(const Status& error);
   uint64_t checksum() const { return checksum_; }
   void SetChecksum(uint64_t checksum) { checksum_ = checksum; }
   void set_observer(RowObserver* observer) { observer_ = observer; }
@@ -94,7 +100,7 @@ class AppliedState {
   }
   // The revision that reads of the apply thread see, its own changes included.
   Revision ReadRevision() const {
-    return changes_ > 0 ? keyspace_.revision() + 1 : keyspace_.revision();
+    return keyspace_.written() + (changes_ > 0 ? 1 : 0);
   }
   // Refuses a lease that does not exist; 0 means no lease.
   Status CheckLease(LeaseId lease) const;
@@ -113,6 +119,7 @@ class AppliedState {
   // Makes one revision of what `add` changes.
   template <typename Result, typename Add>
   StatusOr<Result> ApplyAlone(const Add& add);
+  Status CheckPut(const PlainOp& put) const;
   ChangeId NextChange();
   Status Write(std::string_view key, std::string_view value, LeaseId lease);
   StatusOr<std::optional<DeadlineTime>> DeadlineOf(const PutRequest& request);
@@ -129,6 +136,9 @@ class AppliedState {
   Memtable* memtable_ = nullptr;  // the active memtable; null between entries
   Stamp stamp_;                   // of the current entry
   bool halted_ = false;
+  // While it withholds, the flusher takes all entries for one that is open.
+  bool withholds_ = false;
+  std::optional<std::pair<LogIndex, Term>> last_withheld_;
   RowObserver* observer_ = nullptr;
   uint64_t checksum_ = 0;
   std::atomic<uint64_t> puts_{0};

@@ -90,8 +90,8 @@ StatusOr<std::optional<Timestamp>> PinnedReader::ReadDeadline(
 StatusOr<RangeResult> PinnedReader::Range(const RangeRequest& request) const {
   CountRanges(1);
   if (owner_ == nullptr)
-    return ReadRange(keyspace_, request, std::nullopt, compacted());
-  const std::unique_ptr<RangeScan> scan = Scan(request, std::nullopt);
+    return ReadRange(keyspace_, request, current_, compacted());
+  const std::unique_ptr<RangeScan> scan = Scan(request, current_);
   size_t work = SIZE_MAX;
   RETURN_IF_ERROR(scan->Step(&work).status());
   return scan->Take();

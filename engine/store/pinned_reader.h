@@ -60,6 +60,12 @@ class PinnedReader {
     owner_ = std::move(owner);
   }
 
+  // Lets it read the revisions that are withheld now (Store::Withhold). Call
+  // before the reader is used.
+  void IncludeWithheld() { current_ = revision_ = keyspace_.written(); }
+  // See ReadPoint. Set only by IncludeWithheld.
+  std::optional<Revision> current() const { return current_; }
+
   // The store's revisions when the reader was made.
   Revision revision() const { return revision_; }
   Revision compacted() const { return pin_->compacted(); }
@@ -90,6 +96,7 @@ class PinnedReader {
   const Deadlines* const deadlines_;
   std::optional<HistoryPins::Pin> pin_;  // always set
   Revision revision_;
+  std::optional<Revision> current_;
 };
 
 }  // namespace strata::engine

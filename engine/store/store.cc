@@ -1,6 +1,7 @@
 #include "engine/store/store.h"
 
 #include <algorithm>
+#include <array>
 
 #include "engine/errors.h"
 #include "engine/history/table.h"
@@ -286,6 +287,20 @@ StatusOr<TxnResult> StoreImpl::Txn(const TxnRequest& request) {
   StatusOr<TxnResult> result = Transaction(request, &state_).Run();
   if (!result.ok()) return state_.Fail(result.status());
   if (result->responses.size() > 1) Bump(&txns_);
+  return result;
+}
+
+StatusOr<OpsResult> StoreImpl::Write(std::string_view ops) {
+  std::array<std::string_view, kPrefetchKeys> keys;
+  size_t count = 0;
+  PlainOp op;
+  for (std::string_view rest = ops;
+       count < keys.size() && ConsumeOp(&rest, &op);) {
+    keys[count++] = op.key;
+  }
+  Prefetch(std::span(keys).first(count));
+  StatusOr<OpsResult> result = state_.WriteOps(ops);
+  if (result.ok() && count > 1) Bump(&txns_);
   return result;
 }
 

@@ -15,6 +15,7 @@
 #include "engine/key_value.h"
 #include "engine/read/changes.h"
 #include "engine/requests.h"
+#include "engine/store/plain_ops.h"
 #include "engine/store_options.h"
 #include "engine/store_stats.h"
 
@@ -166,6 +167,9 @@ class Store {
   // missing lease, ...) is found before anything is changed. All changes get
   // one revision, and subs in the order of the operations.
   virtual StatusOr<TxnResult> Txn(const TxnRequest& request) = 0;
+  // Like a Txn of `ops`, which are encoded as in engine/store/plain_ops.h.
+  // REQUIRES: each is valid, and no put has a key that another one affects
+  virtual StatusOr<OpsResult> Write(std::string_view ops) = 0;
   // Immediately makes all revisions before `revision` unreadable; the space is
   // freed in bounded steps on the flusher. `done`, which may be null, is called
   // there when the compaction is physically finished.
@@ -196,6 +200,15 @@ class Store {
   // Ends the entry: the writes since the last call belong to it, and go into
   // the backend together with `index`.
   virtual void EndEntry(LogIndex index, Term term) = 0;
+  // From Withhold to Publish, entries are applied before they are durable.
+  // Reads, applied() and the backend get none of them, but a PinnedReader can
+  // ask for them. Only Put, DeleteRange and Write may make these entries.
+  virtual void Withhold() = 0;
+  virtual void Publish() = 0;
+  // In place of Publish, if the log has failed. No write may follow.
+  virtual void FailWithheld(const Status& error) = 0;
+  // Like revision(), but with those entries. Any thread.
+  virtual Revision written_revision() const = 0;
   // A running checksum of the changes to keys, leases, users and roles, which
   // continues from the value that was set, and is stored with each flush. It is
   // 0 after Open, and neither computed nor stored while it is 0.

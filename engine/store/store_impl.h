@@ -96,6 +96,7 @@ class StoreImpl final : public Store {
     return state_.DeleteRange(request);
   }
   StatusOr<TxnResult> Txn(const TxnRequest& request) override;
+  StatusOr<OpsResult> Write(std::string_view ops) override;
   Status Compact(Revision revision, std::function<void()> done) override;
   Status ChangeKept(const keep::KeepChange& change, Revision purge_at,
                     const std::function<void()>& done) override;
@@ -124,6 +125,12 @@ class StoreImpl final : public Store {
                       state_.flusher()->stored_per_byte());
     state_.EndEntry(index, term);
   }
+  void Withhold() override { state_.Withhold(); }
+  void Publish() override { state_.Publish(); }
+  void FailWithheld(const Status& error) override {
+    state_.FailWithheld(error);
+  }
+  Revision written_revision() const override { return keyspace().written(); }
   void SetRowObserver(RowObserver* observer) override {
     state_.set_observer(observer);
   }

@@ -211,6 +211,9 @@ class Db {
   }
   virtual StatusOr<DeleteRangeResult> DeleteRange(
       const DeleteRangeRequest& request) = 0;
+  // Deletes the keys that an iterator with this `prefix`, `begin` and `end`
+  // lists. Unlike in a KeyRange, an empty bound is no restriction.
+  StatusOr<DeleteRangeResult> DeleteWithin(const IteratorOptions& bounds);
 
   // Applies all of `batch` in one revision, or none of it. The default sends
   // one Txn, whose limits apply, and ignores `options`.

@@ -30,13 +30,25 @@
 // twice as long as the previous attempt took, but 2 to 60 seconds, so a stopped
 // caller blocks no other for longer. Put, Write and Txn never wait for a turn.
 //
-// The commit is one Txn, so its limits apply: on a server by default 128
-// writes, and 128 reads. A range counts as one read, plus one for each key that
-// it returned. A transaction that only reads has no limit, and never conflicts.
+// A transaction that only reads has no limit, and never conflicts. In a store
+// from Db::Open that is not replicated, no reads have a limit, and transactions
+// share their syncs: a repeated attempt may read writes that still wait for
+// their sync, and the transaction then ends only once those are durable.
+//
+// Elsewhere the commit is one Txn, so its limits apply: on a server by default
+// 128 writes, and 128 reads. A range or an iterator counts as one read, plus
+// one for each key that it returned.
 namespace strata {
 
 struct TransactionOptions {
   int attempts_max = kUpdateAttemptsMax;
+  // The function runs exactly once, as in LMDB. From Begin to the end of the
+  // transaction, all other changes of keys wait, also those by expiry. So the
+  // function must not wait for another thread's write, and its own writes past
+  // the transaction are refused, even under OutsideTransaction. Only a store
+  // from Db::Open that is neither replicated nor shared offers it; any other Db
+  // returns Unimplemented.
+  bool exclusive = false;
 };
 
 struct TransactionRange {
@@ -57,6 +69,11 @@ class Transaction {
   // In key order.
   virtual StatusOr<std::vector<Record>> Range(
       const TransactionRange& request) = 0;
+  // Each move sees the attempt's writes up to that moment, and only the keys
+  // that it has passed cause a conflict. `revision` and `skip_gaps` are not
+  // allowed. Once the attempt has ended, each move fails.
+  // NOLINTNEXTLINE(google-default-arguments): as in Db
+  virtual Iterator NewIterator(const IteratorOptions& options = {});
 
   // Commit returns the errors of these. A put cannot have `prev_kv` or
   // `ignore_value`.
@@ -66,6 +83,8 @@ class Transaction {
   virtual void Put(const PutRequest& request) = 0;
   void Delete(std::string_view key) { DeleteRange({.key = key}); }
   virtual void DeleteRange(const KeyRange& range) = 0;
+  // See Db::DeleteWithin.
+  void DeleteWithin(const IteratorOptions& bounds);
   // Unless `condition` holds in the store at the commit, nothing is written,
   // and the error is FailedPrecondition with Reason::kRequirementFailed. It
   // counts as a read. For fencing: txn.Require(lock.StillHeld()).
@@ -85,6 +104,8 @@ class Transaction {
 
   // --- For a program that cannot use Transact, such as an event loop ---
 
+  // An exclusive one waits here for its turn, and its Commit never returns
+  // kRetry or kWaiting.
   static StatusOr<std::unique_ptr<Transaction>> Begin(
       Db* db, const TransactionOptions& options = {});
 

@@ -12,6 +12,8 @@
 
 namespace strata {
 
+struct IteratorOptions;  // strata/iterator.h
+
 struct WriteOptions {
   // Overrides DbOptions::durability for this write. True: the write is on disk
   // when the call returns. False: the call does not wait for the disk. A Client
@@ -69,6 +71,8 @@ class WriteBatch {
   WriteBatch& DeleteRange(std::string_view begin, std::string_view end);
   // Deletes the keys that start with `prefix`; all keys if it is empty.
   WriteBatch& DeletePrefix(std::string_view prefix);
+  // See Db::DeleteWithin.
+  WriteBatch& DeleteWithin(const IteratorOptions& bounds);
   // Removes all operations, and keeps the buffer for reuse.
   void Clear();
 

@@ -160,7 +160,7 @@ StatusOr<std::optional<Record>> ReadRecord(const engine::PinnedReader& reader,
   if (revision < reader.compacted())
     return ReadKeptRecord(reader, key, revision);
   StatusOr<engine::KeyCopy> copy = engine::ReadKeyCopy(
-      *reader.keyspace(), key, revision, reader.compacted());
+      *reader.keyspace(), key, revision, reader.compacted(), reader.current());
   if (!copy.ok()) return copy.status();
   return RecordOf(&*copy);
 }

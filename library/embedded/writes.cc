@@ -106,11 +106,11 @@ void NodeDb::WriteGroup(std::span<GroupedWrite> writes) {
   const auto propose = [&] {
     for (GroupedWrite& write : writes) {
       if (!write.status.ok()) continue;
-      node_->ProposeWithSync(write.request, write.sync,
-                             [&](const StatusOr<node::ApplyResult>& result) {
-                               write.status = result.status();
-                               done = --pending == 0;
-                             });
+      node_->ProposeWith(write.request, {write.sync},
+                         [&](const StatusOr<node::ApplyResult>& result) {
+                           write.status = result.status();
+                           done = --pending == 0;
+                         });
     }
   };
   // On the loop, so that the replies come one at a time.
@@ -228,11 +228,11 @@ StatusOr<node::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
   } else {
     // The caller's thread does the work if no other does.
     loop_->RunUntilDone(&done, [&] {
-      node_->ProposeWithSync(request, sync,
-                             [&](StatusOr<node::ApplyResult> reply) {
-                               result = std::move(reply);
-                               done = true;
-                             });
+      node_->ProposeWith(request, {sync},
+                         [&](StatusOr<node::ApplyResult> reply) {
+                           result = std::move(reply);
+                           done = true;
+                         });
     });
   }
   return result;
@@ -247,8 +247,8 @@ StatusOr<node::ApplyResult> NodeDb::ProposeReplicated(
     node_->auth()->NameRoot(copy.get());
     auto result =
         Await<StatusOr<node::ApplyResult>>("a write", [&](const auto& reply) {
-          node_->ProposeWithSync(
-              copy.get(), sync,
+          node_->ProposeWith(
+              copy.get(), {sync},
               [copy, reply](StatusOr<node::ApplyResult> applied) {
                 reply(std::move(applied));
               });

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ranges>
 #include <utility>
 
 #include "base/check.h"
@@ -13,6 +14,7 @@
 #include "node/common/errors.h"
 #include "node/proto/raft_internal.pb.h"
 #include "node/state/command.h"
+#include "node/state/entry_stamp.h"
 #include "node/state/log_place.h"
 #include "wal/format.h"
 
@@ -85,21 +87,66 @@ void LocalReplicator::Propose(std::unique_ptr<Proposal> proposal) {
   if (wake) loop_->Post([this] { Drain(); });
 }
 
-void LocalReplicator::Drain() {
+bool LocalReplicator::HoldWrites() {
+  if (successor() != nullptr || !held_.empty()) return false;
+  holds_writes_ = true;
+  return true;
+}
+
+void LocalReplicator::ReleaseWrites() {
+  holds_writes_ = false;
+  if (held_.empty()) return;
+  MutexLock lock(&mutex_);
+  const bool wake = !std::exchange(scheduled_, true);
+  lock.Unlock();
+  if (wake) loop_->Post([this] { Drain(); });
+}
+
+LocalReplicator::Queue LocalReplicator::TakeQueue() {
   Queue queue;
   {
     const MutexLock lock(&mutex_);
     queue.swap(queue_);
     queued_bytes_ = 0;
   }
+  if (holds_writes_) {
+    for (std::unique_ptr<Proposal>& proposal : queue) {
+      if (NeedsTime(*proposal->request) && !proposal->terms.passes_hold)
+        held_.push_back(std::move(proposal));
+    }
+    std::erase(queue, nullptr);
+  } else if (!held_.empty()) {
+    held_.append_range(std::views::as_rvalue(queue));
+    queue = std::exchange(held_, {});
+  }
+  return queue;
+}
+
+bool LocalReplicator::Prepare(Batch alone) {
+  const Proposal& proposal = *alone.front();
+  if (proposal.before_logging) proposal.before_logging();
+  if (proposal.terms.condition == nullptr) return true;
+  const Status admitted = (*proposal.terms.condition)();
+  if (!admitted.ok()) Refuse(alone, admitted);
+  return admitted.ok();
+}
+
+void LocalReplicator::Drain() {
+  Queue queue = TakeQueue();
+  const auto begins_batch = [&](size_t i) {
+    return queue[i]->before_logging || queue[i]->terms.condition != nullptr;
+  };
   for (size_t begin = 0; begin < queue.size();) {
+    if (!Prepare(Batch(queue).subspan(begin, 1))) {
+      ++begin;
+      continue;
+    }
     size_t end = begin;
     uint64_t bytes = 0;
-    if (queue[begin]->before_logging) queue[begin]->before_logging();
     while (end < queue.size() && end - begin < limits::kMaxLogBatchEntries &&
            (end == begin ||
             (bytes + queue[end]->bytes <= limits::kMaxLogBatchBytes &&
-             !queue[end]->before_logging))) {
+             !begins_batch(end)))) {
       bytes += queue[end++]->bytes;
     }
     Commit(Batch(queue).subspan(begin, end - begin));
@@ -108,7 +155,7 @@ void LocalReplicator::Drain() {
   const MutexLock lock(&mutex_);
   pending_.store(pending_.load(std::memory_order_relaxed) - queue.size(),
                  std::memory_order_relaxed);
-  if (queue_.empty()) {
+  if (queue_.empty() && (holds_writes_ || held_.empty())) {
     scheduled_ = false;
     idle_.NotifyAll();
   } else {
@@ -145,7 +192,7 @@ Status LocalReplicator::WriteLog(Batch batch) {
   bool sync = false;
   for (const auto& proposal : batch) {
     AppendToLog(*proposal, ++index);
-    sync |= NeedsSync(proposal->sync);
+    sync |= NeedsSync(proposal->terms.sync);
   }
   wal_->AppendHardState(hard_state());
   return WriteAppended(batch.size(), sync);
@@ -234,6 +281,7 @@ Status LocalReplicator::SyncNow() {
   RETURN_IF_ERROR(failed_);
   failed_ = wal_->Sync();
   unsynced_.store(!failed_.ok(), std::memory_order_release);
+  measured_bytes_ = wal_->GetStats().bytes_written;
   if (!failed_.ok()) state_machine_->Fail(failed_);
   return failed_;
 }

@@ -35,7 +35,7 @@ struct LogPosition {
 //
 // All waiting proposals are logged with one write and one fdatasync, applied
 // and replied to, on `loop`, while the next batch accumulates. The sync is left
-// out if no proposal of the batch needs it (Proposal::sync).
+// out if no proposal of the batch needs it (WriteTerms::sync).
 class LocalReplicator : public Replicator {
  public:
   // `loop`, `logger`, `state_machine` and `counters` outlive the replicator.
@@ -55,6 +55,9 @@ class LocalReplicator : public Replicator {
   Status SyncLog() override;
   std::optional<Status> CommitNow(raft::Entry* entry,
                                   std::optional<bool> sync) override;
+  Status SyncNow() override;
+  bool HoldWrites() override;
+  void ReleaseWrites() override;
 
   // Lets the log defer its syncs (wal/unsynced_log.h) during a burst: while
   // writes come fast and none asks for a sync. `may_begin` returns whether the
@@ -93,6 +96,10 @@ class LocalReplicator : public Replicator {
   Status RecordSnapshot(const WalSnapshot& snapshot, LogIndex release);
   Status Admit(const Proposal& proposal) const REQUIRES(mutex_);
   void Drain();
+  // Returns the proposals that Drain has to commit.
+  Queue TakeQueue();
+  // False if the proposal's condition has refused it.
+  bool Prepare(Batch alone);
   // Logs, syncs, applies and replies; or replies with the error.
   void Commit(Batch batch);
   Status WriteLog(Batch batch);
@@ -107,7 +114,6 @@ class LocalReplicator : public Replicator {
   // Writes what was appended for this many requests, and reports a failure.
   Status WriteAppended(size_t requests, bool sync);
   Status WriteOrSync(bool sync);
-  Status SyncNow();
   bool InBurst() const {
     return deferrable_ != nullptr && deferrable_->defers_syncs();
   }
@@ -133,6 +139,8 @@ class LocalReplicator : public Replicator {
   std::unique_ptr<Wal> wal_;
   LogIndex last_index_;
   Status failed_;
+  bool holds_writes_ = false;
+  Queue held_;  // in order; they precede queue_
   std::optional<Loop::TimerId> sync_timer_;
   // The log's bytes and the time when its rate was last measured.
   uint64_t measured_bytes_ = 0;

@@ -33,6 +33,19 @@ class RequestTimes;  // node/stats/request_times.h
 // The largest request that fits into an entry.
 inline constexpr uint64_t kMaxProposalBytes = uint64_t{512} << 20;
 
+// How a request is to be written. Only a replicator that shares no log heeds
+// the last two.
+struct WriteTerms {
+  // Whether the log is synced before the reply; unset: as the durability mode
+  // says. A replicator may always sync.
+  std::optional<bool> sync = std::nullopt;
+  // Borrowed until the reply. It is called on the loop when all earlier entries
+  // are applied. Its error is the reply, and the request is then not logged.
+  const std::function<Status()>* condition = nullptr;
+  // The request comes from the caller of Replicator::HoldWrites.
+  bool passes_hold = false;
+};
+
 // A request in flight through the log. Created by the proposer, owned by the
 // replicator until `reply` has been called, exactly once. Lease revocations,
 // compactions, alarms and lease checkpoints set `vital`, which lets them exceed
@@ -50,9 +63,7 @@ struct Proposal final : raft::Proposal {
   // the sizes of its parts, so it must not change after `bytes` was computed
   // with ByteSizeLong().
   const etcdserverpb::InternalRaftRequest* request = nullptr;
-  // Whether the log is synced before the reply; unset: as the durability mode
-  // says. A replicator may always sync.
-  std::optional<bool> sync = std::nullopt;
+  WriteTerms terms = {};
   // When the proposal was accepted, and when its batch began and became
   // durable.
   Time proposed = {};
@@ -180,11 +191,18 @@ class Replicator {
 
   // Gives `entry` its index and term, and commits it before returning. The
   // caller must apply it next. Empty, without any effect, if this replicator
-  // cannot commit by itself. For `sync` see Proposal::sync.
+  // cannot commit by itself. For `sync` see WriteTerms.
   virtual std::optional<Status> CommitNow(raft::Entry* /*entry*/,
                                           std::optional<bool> /*sync*/) {
     return std::nullopt;
   }
+  // Makes the entries of CommitNow durable. Any error is permanent.
+  virtual Status SyncNow() { return Status::Ok(); }
+  // Until ReleaseWrites, the proposals that may change keys wait. False,
+  // without any effect, if some have waited and must go first, or if others
+  // write too.
+  virtual bool HoldWrites() { return false; }
+  virtual void ReleaseWrites() {}
 
   // For an entry that was delivered without its proposal: whether a proposal of
   // this member waits for the request with this id, and the result of applying

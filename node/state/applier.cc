@@ -6,7 +6,6 @@
 #include "engine/history/policy.h"
 #include "engine/store/deadlines.h"
 #include "engine/store/lease_table.h"
-#include "engine/store/txn_writes.h"
 #include "node/limits/tenants/stored_limits.h"
 #include "node/limits/tenants/tenants.h"
 #include "node/state/command.h"
@@ -24,19 +23,19 @@ StatusOr<ApplyResult> AsApplyResult(StatusOr<Result> result) {
 
 StatusOr<PlainWrite::Result> WriteTo(engine::Store* store,
                                      const PlainWrite& write) {
-  if (write.put() != nullptr) {
-    const StatusOr<PutResult> put = store->Put(*write.put());
-    if (!put.ok()) return put.status();
-    return PlainWrite::Result{.revision = put->revision};
+  if (write.is_batch()) {
+    ASSIGN_OR_RETURN(const engine::OpsResult written,
+                     store->Write(write.ops()));
+    return PlainWrite::Result{written.revision, written.changed ? 1 : 0};
   }
-  if (write.erase() != nullptr) {
-    ASSIGN_OR_RETURN(const auto erased, store->DeleteRange(*write.erase()));
+  if (write.op().deletes) {
+    ASSIGN_OR_RETURN(const auto erased,
+                     store->DeleteRange({.range = write.op().range()}));
     return PlainWrite::Result{erased.revision, erased.deleted};
   }
-  store->Prefetch(write.batch_keys());
-  ASSIGN_OR_RETURN(const TxnResult written, store->Txn(*write.batch()));
-  return PlainWrite::Result{written.revision,
-                            engine::HasChanged(written) ? 1 : 0};
+  const StatusOr<PutResult> put = store->Put(write.op().put());
+  if (!put.ok()) return put.status();
+  return PlainWrite::Result{.revision = put->revision};
 }
 
 }  // namespace

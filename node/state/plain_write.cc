@@ -1,9 +1,5 @@
 #include "node/state/plain_write.h"
 
-#include <bit>
-#include <functional>
-#include <variant>
-
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/wire.h"
@@ -17,8 +13,15 @@ namespace {
 
 using LoggedRequest = etcdserverpb::InternalRaftRequest;
 using LoggedPut = etcdserverpb::PutRequest;
-using LoggedDelete = etcdserverpb::DeleteRangeRequest;
 using LoggedOp = etcdserverpb::RequestOp;
+namespace plain = engine::plain;
+
+static_assert(plain::kSuccessField ==
+                  etcdserverpb::TxnRequest::kSuccessFieldNumber &&
+              plain::kPutField == LoggedOp::kRequestPutFieldNumber &&
+              plain::kDeleteField == LoggedOp::kRequestDeleteRangeFieldNumber &&
+              plain::kIgnoreLeaseField == LoggedPut::kIgnoreLeaseFieldNumber &&
+              engine::kTtlField == LoggedPut::kStrataTtlFieldNumber);
 
 constexpr uint64_t kTimeTag =
     uint64_t{etcdserverpb::RequestHeader::kTimeMicrosFieldNumber} << 3 |
@@ -33,9 +36,6 @@ uint64_t HeaderBytes(const PlainWrite::Header& header) {
          VarintSize(header.before.value());
 }
 
-static_assert(engine::kTtlField == LoggedPut::kStrataTtlFieldNumber);
-constexpr uint64_t kTtlTagBytes = VarintSize(uint64_t{engine::kTtlField} << 3);
-
 static_assert(engine::kAuthorField == LoggedPut::kStrataByFieldNumber);
 uint64_t AuthorBytes(std::string_view by) {
   if (by.empty()) return 0;
@@ -43,144 +43,69 @@ uint64_t AuthorBytes(std::string_view by) {
          VarintSize(by.size()) + by.size();
 }
 
-bool IsPlain(const PutRequest& put) {
-  return !put.key.empty() && !put.prev_kv && !put.ignore_value &&
-         !put.ignore_lease && (!put.ttl || engine::IsValidTtl(*put.ttl));
-}
-bool IsPlain(const DeleteRangeRequest& erase) {
-  return !erase.range.key.empty() && !erase.prev_kv;
-}
-
-uint64_t BodyBytes(const PutRequest& put) {
-  return wire::NonEmptySize(put.key) + wire::NonEmptySize(put.value) +
-         wire::NonZeroSize(put.lease.value()) +
-         (put.ttl ? kTtlTagBytes + VarintSize(put.ttl->count()) : 0);
-}
-uint64_t BodyBytes(const DeleteRangeRequest& erase) {
-  return wire::NonEmptySize(erase.range.key) +
-         wire::NonEmptySize(erase.range.end);
-}
-
-char* StoreBody(char* out, const PutRequest& put) {
-  out = wire::StoreNonEmpty(out, LoggedPut::kKeyFieldNumber, put.key);
-  out = wire::StoreNonEmpty(out, LoggedPut::kValueFieldNumber, put.value);
-  out =
-      wire::StoreNonZero(out, LoggedPut::kLeaseFieldNumber, put.lease.value());
-  if (!put.ttl.has_value()) return out;
-  return wire::StoreNonZero(out, engine::kTtlField, put.ttl->count());
-}
-char* StoreBody(char* out, const DeleteRangeRequest& erase) {
-  out =
-      wire::StoreNonEmpty(out, LoggedDelete::kKeyFieldNumber, erase.range.key);
-  return wire::StoreNonEmpty(out, LoggedDelete::kRangeEndFieldNumber,
-                             erase.range.end);
-}
-
-template <typename Request>
-char* StoreOp(char* out, uint32_t field, const Request& request) {
-  const uint64_t bytes = BodyBytes(request);
-  out = wire::StoreLength(out, etcdserverpb::TxnRequest::kSuccessFieldNumber,
-                          wire::BytesSize(bytes));
-  return StoreBody(wire::StoreLength(out, field, bytes), request);
-}
-
-char* StoreBody(char* out, const TxnRequest& batch) {
-  for (const Op& op : batch.success) {
-    const auto* const put = std::get_if<PutRequest>(&op);
-    out = put != nullptr
-              ? StoreOp(out, LoggedOp::kRequestPutFieldNumber, *put)
-              : StoreOp(out, LoggedOp::kRequestDeleteRangeFieldNumber,
-                        std::get<DeleteRangeRequest>(op));
-  }
-  return out;
-}
-
-// True proves that the keys differ. Gives up on keys that collide too often.
-bool HaveDistinctHashes(std::span<const std::string_view> keys) {
-  constexpr size_t kProbesMax = 64;
-  if (keys.size() < 2) return true;
-  std::vector<size_t> slots(std::bit_ceil(4 * keys.size()));  // 0: free
-  for (const std::string_view key : keys) {
-    const size_t hash = std::hash<std::string_view>()(key);
-    for (size_t probe = 0;; ++probe) {
-      size_t& slot = slots[(hash + probe) & (slots.size() - 1)];
-      if (slot == hash || probe == kProbesMax) return false;
-      if (slot != 0) continue;
-      slot = hash;
-      break;
-    }
-  }
-  return true;
-}
-
 }  // namespace
 
+PlainWrite::PlainWrite(const engine::PlainOp& op, std::string_view by)
+    : op_(op), by_(by), body_bytes_(plain::BodyBytes(op) + AuthorBytes(by)) {
+  Count(op);
+}
+
 PlainWrite::PlainWrite(const PutRequest& put, std::string_view by)
-    : put_(&put),
-      by_(by),
-      is_plain_(IsPlain(put)),
-      body_bytes_(BodyBytes(put) + AuthorBytes(by)) {
-  Count(put);
+    : PlainWrite(engine::PlainOp{.key = put.key,
+                                 .value = put.value,
+                                 .lease = put.lease,
+                                 .ignore_lease = put.ignore_lease,
+                                 .ttl = put.ttl},
+                 by) {
+  if (put.prev_kv || put.ignore_value) is_plain_ = false;
 }
 
 PlainWrite::PlainWrite(const DeleteRangeRequest& erase, std::string_view by)
-    : erase_(&erase),
-      by_(by),
-      is_plain_(IsPlain(erase)),
-      body_bytes_(BodyBytes(erase) + AuthorBytes(by)) {}
+    : PlainWrite(engine::PlainOp::Delete(erase.range), by) {
+  if (erase.prev_kv) is_plain_ = false;
+}
 
-PlainWrite::PlainWrite(const TxnRequest& batch, uint64_t max_ops,
-                       std::string_view by)
-    : batch_(&batch), by_(by), body_bytes_(AuthorBytes(by)) {
-  if (!batch.compare.empty() || !batch.failure.empty() ||
-      batch.success.size() > max_ops) {
+PlainWrite PlainWrite::Batch(std::string_view ops, std::string_view by) {
+  PlainWrite write;
+  write.is_batch_ = true;
+  write.ops_ = ops;
+  write.by_ = by;
+  write.body_bytes_ = ops.size() + AuthorBytes(by);
+  for (engine::PlainOp op; engine::ConsumeOp(&ops, &op);) write.Count(op);
+  if (!ops.empty()) write.is_plain_ = false;
+  return write;
+}
+
+void PlainWrite::Count(const engine::PlainOp& op) {
+  ++operations_;
+  if (!engine::IsValid(op)) is_plain_ = false;
+  if (op.deletes) {
+    deletes_ranges_ |= !op.range().single();
     return;
   }
-  batch_keys_.reserve(batch.success.size());
-  for (const Op& op : batch.success) {
-    if (!AddToBatch(op)) return;
-  }
-  is_plain_ = HaveDistinctHashes(batch_keys_);
-}
-
-void PlainWrite::Count(const PutRequest& put) {
   ++puts_;
-  quota_cost_ += kPutOverhead + put.key.size() + put.value.size();
-}
-
-bool PlainWrite::AddToBatch(const Op& op) {
-  if (const auto* const put = std::get_if<PutRequest>(&op)) {
-    Count(*put);
-    batch_keys_.push_back(put->key);
-    body_bytes_ += wire::BytesSize(wire::BytesSize(BodyBytes(*put)));
-    return IsPlain(*put);
-  }
-  const auto* const erase = std::get_if<DeleteRangeRequest>(&op);
-  if (erase == nullptr) return false;
-  batch_keys_.push_back(erase->range.key);
-  body_bytes_ += wire::BytesSize(wire::BytesSize(BodyBytes(*erase)));
-  return IsPlain(*erase) && erase->range.single();
+  quota_cost_ += kPutOverhead + op.key.size() + op.value.size();
 }
 
 uint64_t PlainWrite::EncodedBytes(const Header& header) const {
   // The header's tag takes a second byte.
-  return wire::BytesSize(body_bytes_) + 1 +
+  return wire::NonZeroSize(call_) + wire::BytesSize(body_bytes_) + 1 +
          wire::BytesSize(HeaderBytes(header));
 }
 
 void PlainWrite::Encode(const Header& header, std::string* out) const {
-  out->resize(EncodedBytes(header));
-  const auto store = [&](uint32_t field, const auto& request) {
-    return StoreBody(wire::StoreLength(out->data(), field, body_bytes_),
-                     request);
-  };
-  char* at = nullptr;
-  if (put_ != nullptr) {
-    at = store(LoggedRequest::kPutFieldNumber, *put_);
-  } else if (erase_ != nullptr) {
-    at = store(LoggedRequest::kDeleteRangeFieldNumber, *erase_);
+  const uint64_t bytes = EncodedBytes(header);
+  out->clear();
+  out->resize_and_overwrite(bytes, [bytes](char*, size_t) { return bytes; });
+  char* at =
+      wire::StoreNonZero(out->data(), LoggedRequest::kIDFieldNumber, call_);
+  if (is_batch_) {
+    at = wire::StoreLength(at, LoggedRequest::kTxnFieldNumber, body_bytes_);
+    at += ops_.copy(at, ops_.size());
   } else {
-    at = store(LoggedRequest::kTxnFieldNumber, *batch_);
+    const uint32_t field = op_.deletes ? LoggedRequest::kDeleteRangeFieldNumber
+                                       : LoggedRequest::kPutFieldNumber;
+    at = plain::StoreBody(wire::StoreLength(at, field, body_bytes_), op_);
   }
   at = wire::StoreNonEmpty(at, engine::kAuthorField, by_);
   at = wire::StoreLength(at, LoggedRequest::kHeaderFieldNumber,

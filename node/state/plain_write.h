@@ -1,15 +1,21 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/types.h"
 #include "engine/requests.h"
+#include "engine/store/plain_ops.h"
 
 namespace strata::node {
+
+// When the log is synced for a write.
+enum class SyncTime {
+  kNow,    // before the write is applied
+  kLater,  // after it, with one sync for a group of writes
+  kUsual,  // as the durability mode does for writes that need no sync
+};
 
 // A put, a delete, or a batch of them, that has no condition and returns no
 // key-value. It is logged and applied from the caller's bytes, without a
@@ -30,21 +36,25 @@ class PlainWrite {
   explicit PlainWrite(const PutRequest& put, std::string_view by = {});
   explicit PlainWrite(const DeleteRangeRequest& erase,
                       std::string_view by = {});
-  PlainWrite(const TxnRequest& batch, uint64_t max_ops,
-             std::string_view by = {});
+  // `ops` is as for Store::Write, except that an operation may be invalid.
+  static PlainWrite Batch(std::string_view ops, std::string_view by = {});
 
-  // True only for a request that validate.h accepts. Otherwise the request must
-  // be validated and proposed as a message, and no other method may be called.
+  // Sets the request's field ID, by which an ApplyHook knows it.
+  void set_call(uint64_t call) { call_ = call; }
+
+  // True only for a request that validate.h accepts, given enough operations.
+  // Otherwise the request must be validated and proposed as a message.
   bool is_plain() const { return is_plain_; }
 
-  // Exactly one is not null.
-  const PutRequest* put() const { return put_; }
-  const DeleteRangeRequest* erase() const { return erase_; }
-  const TxnRequest* batch() const { return batch_; }
+  bool is_batch() const { return is_batch_; }
+  const engine::PlainOp& op() const { return op_; }  // unless it is a batch
+  std::string_view ops() const { return ops_; }      // of a batch
 
-  std::span<const std::string_view> batch_keys() const { return batch_keys_; }
   std::string_view by() const { return by_; }
+  uint64_t call() const { return call_; }
+  uint64_t operations() const { return operations_; }
   int64_t puts() const { return puts_; }
+  bool deletes_ranges() const { return deletes_ranges_; }
   uint64_t quota_cost() const { return quota_cost_; }  // as QuotaCost
 
   // The InternalRaftRequest, byte for byte as protobuf encodes it. Encode
@@ -53,18 +63,21 @@ class PlainWrite {
   void Encode(const Header& header, std::string* out) const;
 
  private:
-  void Count(const PutRequest& put);
-  bool AddToBatch(const Op& op);
+  PlainWrite() = default;
+  PlainWrite(const engine::PlainOp& op, std::string_view by);
+  void Count(const engine::PlainOp& op);
 
-  const PutRequest* put_ = nullptr;
-  const DeleteRangeRequest* erase_ = nullptr;
-  const TxnRequest* batch_ = nullptr;
+  engine::PlainOp op_;
+  std::string_view ops_;
   std::string_view by_;
-  bool is_plain_ = false;
+  bool is_batch_ = false;
+  bool is_plain_ = true;
+  bool deletes_ranges_ = false;
+  uint64_t call_ = 0;
   uint64_t body_bytes_ = 0;  // of the encoded put, delete or transaction
+  uint64_t operations_ = 0;
   int64_t puts_ = 0;
   uint64_t quota_cost_ = 0;
-  std::vector<std::string_view> batch_keys_;
 };
 
 }  // namespace strata::node
