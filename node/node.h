@@ -86,6 +86,17 @@ class Node {
   // As in Replicator. Bound to the node's loop.
   virtual bool HoldWrites() = 0;
   virtual void ReleaseWrites() = 0;
+  // False if Load would decline every piece. Any thread.
+  virtual bool TakesLoads() const = 0;
+  // Writes a piece of a sorted load to the store's files, past the log, and
+  // returns its last revision. Empty, without any effect, if its batches must
+  // be written as usual. `on_loop` runs its argument on the node's loop, while
+  // no write is withheld, and waits for that. Blocks; not on the node's loops.
+  // REQUIRES: each batch is a valid request; Stop has not been called
+  using OnLoop = std::function<void(const std::function<void()>&)>;
+  virtual std::optional<StatusOr<Revision>> Load(const engine::SortedPuts& puts,
+                                                 std::string_view by,
+                                                 const OnLoop& on_loop) = 0;
   // AnswerProbe of node/state/count_guard.h, for this member.
   virtual StatusOr<TxnResult> Probe(const etcdserverpb::TxnRequest& probe,
                                     uint64_t max_ops) const = 0;

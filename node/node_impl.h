@@ -91,6 +91,18 @@ class NodeImpl final : public Node {
   Status SyncWithheld() override { return machine_.SyncWithheld(); }
   bool HoldWrites() override { return proposals_.replicator()->HoldWrites(); }
   void ReleaseWrites() override { proposals_.replicator()->ReleaseWrites(); }
+  bool TakesLoads() const override {
+    return TakesPlainWrites() && replicators_.TakesLoads();
+  }
+  std::optional<StatusOr<Revision>> Load(const engine::SortedPuts& puts,
+                                         std::string_view by,
+                                         const OnLoop& on_loop) override {
+    return replicators_.Load(puts, by, [&](const std::function<void()>& load) {
+      on_loop([&] {
+        if (TakesPlainWrites() && !expirer()->IsBehind()) load();
+      });
+    });
+  }
   void ReadIndex(std::function<void(const Status&)> done) override;
   void AwaitCompaction(Revision revision,
                        std::function<void(const Status&)> done) override {

@@ -146,6 +146,14 @@ std::optional<SpaceClaim> Proposals::TryAdmit(const PlainWrite& write,
   return claim;
 }
 
+std::optional<SpaceClaim> Proposals::TryAdmit(const engine::SortedPuts& puts) {
+  if (quota_.bytes() >= 0 || space_ == nullptr || !space_->CheckStall().ok()) {
+    return std::nullopt;
+  }
+  return space_->TryClaim(
+      SpaceCost(static_cast<int64_t>(puts.puts), puts.bytes()));
+}
+
 // A halted member would never apply the request, so it proposes nothing.
 StatusOr<ApplyResult> Proposals::ReplyWhenHalted(
     const etcdserverpb::InternalRaftRequest& request) const {

@@ -63,6 +63,8 @@ class Proposals final : public Consensus {
   // `data` and returns its disk space. Also nullopt if `data` cannot grow.
   std::optional<SpaceClaim> TryAdmit(const PlainWrite& write,
                                      int64_t time_micros, std::string* data);
+  // The same for a piece of a sorted load, which is not encoded.
+  std::optional<SpaceClaim> TryAdmit(const engine::SortedPuts& puts);
   // Raises the NOSPACE alarm for this member if it is not raised yet.
   void RaiseNoSpace(std::function<void(Status)> done);
   // `call` follows each warning of that. Set it before Start.

@@ -129,6 +129,9 @@ class ReplaceableStore : public engine::Store {
   }
 
   void Flush(std::function<void(Status)> done) override;
+  void Ingest(const std::function<void(const IngestPuts&)>& turn) override {
+    get()->Ingest(turn);
+  }
   Status WriteSnapshot(const engine::Backend::Sink& sink) override;
   StatusOr<std::shared_ptr<const engine::StoreImage>> Image() const override;
   void Shrink(ShrinkWatch progress, ShrinkDone done) override;

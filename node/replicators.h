@@ -73,6 +73,12 @@ class Replicators {
   // raft, otherwise on the loop after it has switched to raft. Any thread.
   void Grow(std::function<void(const Status&)> done);
 
+  // As in Node.
+  bool TakesLoads() const;
+  std::optional<StatusOr<Revision>> Load(
+      const engine::SortedPuts& puts, std::string_view by,
+      const std::function<void(const std::function<void()>&)>& on_loop);
+
   // Stops the replicator. A leader first transfers its leadership, so that the
   // others need not wait for an election timeout. Blocks; not on the loop.
   void Stop();

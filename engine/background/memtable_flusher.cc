@@ -224,6 +224,28 @@ Status MemtableFlusher::SwapView(bool drop_frozen) {
   return Status::Ok();
 }
 
+void MemtableFlusher::ShowIngested(std::shared_ptr<const View> view,
+                                   Revision last, LogIndex index,
+                                   const std::function<void(KeyIndex*)>& add) {
+  std::shared_ptr<const ReadState> old;  // freed outside the locks
+  {
+    const MutexLock lock(&mutex_);
+    CHECK(!entry_open_ && !active_->dirty() && frozen_.empty());
+    active_ = std::make_shared<Memtable>(active_->sequence(), last + 1);
+    auto next =
+        std::make_shared<ReadState>(ReadState{active_, {}, std::move(view)});
+    const WriterLock alone(&keyspace_->lock);
+    add(&keyspace_->index);
+    old = keyspace_->state.Exchange(std::move(next));
+    keyspace_->newest.store(last.value(), std::memory_order_release);
+    applied_.store(index.value(), std::memory_order_release);
+    flushed_.store(index.value(), std::memory_order_release);
+  }
+  after_run_();
+  if (options_.after_flush == nullptr) return;
+  worker_->CallAfter([after = options_.after_flush] { after(Status::Ok()); });
+}
+
 void MemtableFlusher::FinishFlush(const Memtable& memtable) {
   const MutexLock lock(&mutex_);
   frozen_.pop_front();

@@ -105,6 +105,12 @@ class MemtableFlusher {
 
   // Call after writing to the backend: gives readers a view of its new state.
   Status ShowBackend() REQUIRES(kWork) { return SwapView(false); }
+  // The same after the entry `index` has written the revisions up to `last`
+  // there directly. `add` puts them into the index, in the same step for
+  // readers. REQUIRES: all memtables are flushed, and no entry is open
+  void ShowIngested(std::shared_ptr<const View> view, Revision last,
+                    LogIndex index, const std::function<void(KeyIndex*)>& add)
+      REQUIRES(kWork);
   // Call after a failed write. Returns true if the backend is out of space, so
   // the caller may retry after NextRetry(). Otherwise all writing ends, and the
   // store's owner is notified.

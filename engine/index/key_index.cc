@@ -366,6 +366,19 @@ void KeyIndex::Replace(LayerSpan inputs, std::shared_ptr<const Layer> merged,
   ++generation_;
 }
 
+void KeyIndex::AddRun(std::shared_ptr<const Layer> run, bool joins) {
+  CHECK_EQ(delta_->summary().changes, 0u);
+  newest_ = run->summary().last;
+  changes_ += run->summary().changes;
+  if (joins) {
+    changes_ -= frozen().back()->summary().changes;
+    layers_.end()[-2] = std::move(run);
+  } else {
+    layers_.insert(layers_.end() - 1, std::move(run));
+  }
+  ++generation_;
+}
+
 uint64_t KeyIndex::file_bytes() const {
   uint64_t bytes = 0;
   for (const auto& layer : layers_)

@@ -147,6 +147,9 @@ class KeyIndex {
   // Freezes the delta, given that all changes up to `complete` were added. If a
   // later revision is in progress, the freeze comes before the one after it.
   void Freeze(Revision complete);
+  // Adds a run whose changes follow all others. With `joins`, it also has those
+  // of the last frozen layer, and replaces that. REQUIRES: the delta is empty
+  void AddRun(std::shared_ptr<const Layer> run, bool joins);
   // Replaces `inputs` with their merge, which began at the state `swept`.
   void Replace(LayerSpan inputs, std::shared_ptr<const Layer> merged,
                const SweepState& swept);

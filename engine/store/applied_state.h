@@ -93,6 +93,19 @@ class AppliedState {
   // The sequence of the open entry's memtable. REQUIRES: in_entry()
   uint64_t sequence() const { return memtable_->sequence(); }
 
+  // --- Store::Ingest, whose puts pass neither the observer nor the checksum
+
+  bool MayIngest() const {
+    return observer_ == nullptr && checksum_ == 0 && !halted_ && !withholds_;
+  }
+  // `leased` has at least the keys that lose a lease.
+  void NoteIngested(uint64_t puts, uint64_t bytes,
+                    const std::vector<std::string>& leased) {
+    for (const std::string& key : leased) leases_.Attach(key, LeaseId());
+    puts_.fetch_add(puts, std::memory_order_relaxed);
+    put_bytes_.fetch_add(bytes, std::memory_order_relaxed);
+  }
+
   // --- several changes at one revision: BeginEntry, some of these, EndChanges
 
   void BeginEntry() {

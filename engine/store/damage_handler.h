@@ -38,6 +38,8 @@ class DamageHandler final : public DamageRecovery {
   void ReportBackend(const Status& error) const override;
   // Reports no more damage: the store has been replaced.
   void Abandon() { abandoned_ = true; }
+  // While it is held, the index is not replaced, and the holder must not Run.
+  Mutex* rebuild_mutex() { return &mutex_; }
 
  private:
   Status Recover(const Status& error, uint64_t before, Wait wait,

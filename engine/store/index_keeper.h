@@ -84,6 +84,26 @@ class IndexKeeper {
   // REQUIRES: all changes are flushed, and no more work follows.
   void Close() REQUIRES(kWork);
 
+  // --- Store::Ingest, which calls these in order, as one piece of work ---
+
+  // Writes most of what precedes the run. False if no run can be added now.
+  bool PrepareForRun() REQUIRES(kWork);
+  struct NewRun {
+    RunOutput output = {};
+    uint16_t value_bytes = 0;
+    Layers below = {};  // all that have changes
+    // The last of them, if the run replaces it. Its keys precede the first key.
+    std::shared_ptr<const Layer> joined = nullptr;
+  };
+  // REQUIRES: no change is made until the run is added or given up
+  std::optional<NewRun> BeginRun(std::string_view first_key) REQUIRES(kWork);
+  // These changes are in few runs already, so a pause need not merge them.
+  void CountRun(uint64_t changes) REQUIRES(kWork) {
+    settled_changes_ += changes;
+  }
+  // Names the run's file if it was added, and otherwise removes it.
+  void EndRun() REQUIRES(kWork);
+
  private:
   enum class Purpose {
     kOrdinary,    // writes new changes, or keeps the layers few
@@ -146,6 +166,8 @@ class IndexKeeper {
                 bool paced) REQUIRES(kWork);
   Status Continue() REQUIRES(kWork);
   Status FinishJobs() REQUIRES(kWork);
+  bool TakesRun() const REQUIRES(kWork);
+  bool WriteFrozenLayers() REQUIRES(kWork);  // false after an error
   void PaceWriters() REQUIRES(kWork);
   void WriteLastRun(bool merges) REQUIRES(kWork);
   // Abandons all merges; a later step tries again.

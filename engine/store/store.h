@@ -16,6 +16,7 @@
 #include "engine/read/changes.h"
 #include "engine/requests.h"
 #include "engine/store/plain_ops.h"
+#include "engine/store/sorted_puts.h"
 #include "engine/store_options.h"
 #include "engine/store_stats.h"
 
@@ -214,6 +215,19 @@ class Store {
   // 0 after Open, and neither computed nor stored while it is 0.
   virtual uint64_t checksum() const { return 0; }
   virtual void SetChecksum(uint64_t /*checksum*/) {}
+
+  // Writes sorted puts straight to the backend and the index files. Unless the
+  // store cannot do that now, this pauses the background work and calls `turn`,
+  // which may have the apply thread call its argument once, between entries.
+  // Blocks; not for the apply thread or the flusher.
+  //
+  // The argument makes the puts durable and visible as the entry `index`, and
+  // returns the store's revision. If that has not changed, it has declined, and
+  // has not ended the entry. After an error the puts may be on the disk, and no
+  // write may follow. REQUIRES: the log is durable up to `index`
+  using IngestPuts = std::function<StatusOr<Revision>(
+      const SortedPuts& puts, const Stamp& stamp, LogIndex index, Term term)>;
+  virtual void Ingest(const std::function<void(const IngestPuts&)>& /*turn*/) {}
 
   // Writes the memtable to the backend and syncs it; `done` is called on the
   // flusher. Any thread.

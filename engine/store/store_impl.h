@@ -140,6 +140,7 @@ class StoreImpl final : public Store {
   void Flush(std::function<void(Status)> done) override {
     state_.flusher()->Flush(std::move(done));
   }
+  void Ingest(const std::function<void(const IngestPuts&)>& turn) override;
   Status WriteSnapshot(const Backend::Sink& sink) override;
   StatusOr<std::shared_ptr<const StoreImage>> Image() const override;
   void Shrink(ShrinkWatch progress, ShrinkDone done) override;
@@ -166,6 +167,8 @@ class StoreImpl final : public Store {
 
  private:
   Status StartCompaction(Revision revision, std::function<void()> done);
+  StatusOr<Revision> IngestNow(const SortedPuts& puts, const Stamp& stamp,
+                               LogIndex index, Term term) REQUIRES(kWork);
   DamageRecovery* damage() const { return keyspace().damage; }
   const Keyspace& keyspace() const { return *state_.keyspace(); }
 

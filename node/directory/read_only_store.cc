@@ -25,6 +25,7 @@
 #include "node/directory/stored_cluster.h"
 #include "node/state/applier.h"
 #include "node/state/command.h"
+#include "node/state/log_place.h"
 #include "wal/reader.h"
 #include "wal/synced_file.h"
 #include "wal/unsynced_log.h"
@@ -324,6 +325,10 @@ Status ReadOnlyStore::Replay(const std::vector<raft::Entry>& log,
                              std::vector<AppliedEntry> applied) {
   auto known = applied.begin();
   for (const raft::Entry& entry : log) {
+    // A sorted load has written to the database since that was opened. The
+    // entries so far have all that was acknowledged before then.
+    if (KnownRevisionIn(entry.data) > store_->revision() && !PinsNewestState())
+      break;
     while (known != applied.end() && known->entry.index < entry.index) ++known;
     RETURN_IF_ERROR(known != applied.end() && known->entry.index == entry.index
                         ? Apply(known->entry, std::move(known->revoked_keys))

@@ -35,6 +35,7 @@ StatusOr<LogPlaces> LogPlaces::Read(const DamagedLog& log) {
         if (const auto place = LogPlace::In(request, entry)) found.Add(*place);
         if (!found.begins_unplaced_ && NeedsTime(request))
           found.begins_unplaced_ = found.places_.empty();
+        if (IsLoadRequest(request)) found.loads_.push_back(entry);
         if (request.has_compaction())
           found.compactions_.emplace_back(request.compaction().revision());
         if (AuthStore::Takes(request) && !request.has_authenticate())
@@ -120,6 +121,14 @@ std::optional<Revision> LogPlaces::RevisionMadeBy(LogIndex entry) const {
   const auto before = RevisionAfter(entry - 1), after = RevisionAfter(entry);
   if (!before || !after || *after - *before > 1) return std::nullopt;
   return before == after ? Revision() : after;
+}
+
+bool LogPlaces::HasLoad(LogIndex after, LogIndex last) const {
+  return std::ranges::any_of(loads_, [&](LogIndex entry) {
+    const auto before = RevisionAfter(entry - 1);
+    return after < entry && entry <= last && before.has_value() &&
+           RevisionAfter(entry) > before;
+  });
 }
 
 LogIndex LogPlaces::LastEntryWithin(Revision revision) const {

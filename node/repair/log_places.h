@@ -25,6 +25,10 @@ class LogPlaces {
   Status AddByTime(const DamagedLog& log, const engine::View& view,
                    Revision revision);
 
+  // Whether an entry in this range stands for revisions of a sorted load, which
+  // no replay can make again.
+  bool HasLoad(LogIndex after, LogIndex last) const;
+
   const std::vector<LogPlace>& all() const { return places_; }
   // Returns the store's revision after `entry`, or nullopt if the known pairs
   // of entry and revision do not determine it.
@@ -45,6 +49,7 @@ class LogPlaces {
 
  private:
   std::vector<LogPlace> places_;  // by index
+  std::vector<LogIndex> loads_;   // the entries with a LoadRequest
   std::vector<Revision> compactions_;
   std::optional<bool> begins_unplaced_;
   LogIndex last_auth_change_;

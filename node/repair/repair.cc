@@ -342,7 +342,9 @@ class Repair {
   StatusOr<RepairReport> BuildBest() {
     states_.emplace_back();
     const FileState& best = states_[0];
+    ASSIGN_OR_RETURN(const LogPlaces places, LogPlaces::Read(*log_));
     for (FileState& state : states_) {
+      if (places.HasLoad(state.applied, best.applied)) continue;
       // If parents do not store their children's checksums, an older root may
       // lead to pages that were reused since, without any sign of that. And a
       // log that ends before the best state cannot bring an older state up to

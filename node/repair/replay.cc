@@ -184,6 +184,7 @@ class LogReplay {
 
   // Whether the new database still lacks the effect of the current entry.
   bool IsNeeded(const LoggedRequest& request, const KeyWrites& writes) const {
+    if (IsLoadRequest(request)) return false;  // CheckPlace notices a loss
     if (writes.any) {
       // A write that made no revision the first time must not make one now.
       const bool had_no_effect =
@@ -266,7 +267,13 @@ class LogReplay {
     const auto logged = attempt_->places.RevisionAfter(position_);
     if (!logged || position_ <= keys_.place.index || !keys_.is_proved) return;
     const int64_t behind = *logged - store_->revision();
-    if (std::exchange(behind_, behind) != behind) {
+    if (const int64_t skipped = behind - std::exchange(behind_, behind)) {
+      if (skipped > 0 && attempt_->places.HasLoad(position_ - 1, position_)) {
+        findings_.Warn(Format(
+            "the revisions {} to {} are lost, because a bulk load wrote them "
+            "without the log; later writes now have lower revisions",
+            *logged - skipped + 1, *logged));
+      }
       diverged_ |= confirmed_ < keys_.reached && *logged <= keys_.reached;
       DoubtResultsAfter(confirmed_);
     }

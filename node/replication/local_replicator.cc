@@ -237,6 +237,42 @@ Status LocalReplicator::StartSegment(Revision revision) {
   return Status::Ok();
 }
 
+// The database records the first entry in the same commit as the revisions, so
+// a crash leaves both or neither. The second tells all who replay the log that
+// they need that commit, so no write may be logged without it.
+StatusOr<Revision> LocalReplicator::CommitUnlogged(
+    Revision before,
+    const std::function<StatusOr<Revision>(LogIndex, Term)>& write) {
+  if (successor() != nullptr || holds_writes_) return before;
+  raft::Entry entry;
+  const auto log = [&](Revision revision, bool sync) {
+    entry.data = LoadRequest({last_index_, revision}).SerializeAsString();
+    return *CommitNow(&entry, sync);
+  };
+  const auto apply = [&] {
+    const raft::CommittedEntry committed{
+        .index = entry.index, .term = entry.term, .entry = &entry};
+    state_machine_->Apply({&committed, 1});
+  };
+  const auto stop = [this](const Status& error) {
+    if (std::exchange(failed_, error).ok()) state_machine_->Fail(error);
+  };
+  if (!log(before, /*sync=*/true).ok()) return before;
+  StatusOr<Revision> after = write(entry.index, entry.term);
+  if (!after.ok()) {
+    stop(after.status());
+    return after;
+  }
+  apply();
+  if (*after == before) return after;
+  if (const Status logged = log(*after, /*sync=*/false); logged.ok()) {
+    apply();
+  } else {
+    stop(logged);
+  }
+  return after;
+}
+
 Status LocalReplicator::WriteAppended(size_t requests, bool sync) {
   Status synced = WriteOrSync(sync);
   if (synced.ok()) {

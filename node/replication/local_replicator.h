@@ -74,6 +74,13 @@ class LocalReplicator : public Replicator {
   // Stop.
   Status StartSegment(Revision revision);
 
+  // Lets `write`, a Store::IngestPuts, make revisions that the log does not
+  // get, and returns the store's revision. That is still `before` if this call
+  // or `write` has declined. An error stops the member. Bound to the loop.
+  StatusOr<Revision> CommitUnlogged(
+      Revision before,
+      const std::function<StatusOr<Revision>(LogIndex, Term)>& write);
+
   // Creates the replicator that takes over the log. Every entry in the log is
   // durable, applied and answered.
   using Successor =

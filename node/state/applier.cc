@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/format.h"
 #include "engine/history/coding.h"
 #include "engine/history/policy.h"
 #include "engine/store/deadlines.h"
@@ -11,6 +12,7 @@
 #include "node/state/command.h"
 #include "node/state/convert.h"
 #include "node/state/entry_stamp.h"
+#include "node/state/log_place.h"
 
 namespace strata::node {
 namespace {
@@ -69,6 +71,13 @@ StatusOr<ApplyResult> Applier::Admit(
     Waiter waiter) {
   if (const uint64_t count = request.header().strata_deadline_count()) {
     store_->deadlines()->RaiseCount(count);
+  }
+  if (const Revision loaded(request.header().known_revision());
+      IsLoadRequest(request) && loaded > store_->revision()) {
+    return damage_ = DataLossError(Format(
+               "the database lacks the revisions {} to {}, which a bulk load "
+               "has written without the log",
+               store_->revision() + 1, loaded));
   }
   RETURN_IF_ERROR(alarms_->Refusal(request, *cluster_));
   if (auth_->enabled()) RETURN_IF_ERROR(CheckCaller(request));

@@ -10,6 +10,7 @@
 #include "base/json/writer.h"
 #include "engine/meta.h"
 #include "node/common/errors.h"
+#include "node/state/log_place.h"
 #include "node/state/new_voter.h"
 #include "strata/level.h"
 
@@ -98,6 +99,7 @@ Status Cluster::Apply(const Command& command, engine::Store* store) {
 Status Cluster::Apply(const etcdserverpb::InternalRaftRequest& request,
                       engine::Store* store) {
   if (request.has_v2()) return ApplyV2(request.v2(), store);
+  if (IsLoadRequest(request)) ++snapshots_wanted_;
   if (HasHashAlone(request) && HashesPasswords(membership().cluster_version)) {
     ++snapshots_wanted_;
   }

@@ -91,7 +91,8 @@ class Cluster {
   // the start and end of a downgrade and version changes during it, learners
   // beyond etcd's limit, the v2 requests before the version that ends them, and
   // password hashes at versions whose members hash passwords themselves. A raft
-  // snapshot after each such entry hides it.
+  // snapshot after each such entry hides it. So does one after a sorted load,
+  // whose records no member could get from the log.
   uint64_t snapshots_wanted() const { return snapshots_wanted_; }
   std::optional<snapshot::MemberRecord> Find(MemberId id) const;
   bool IsRemoved(MemberId id) const;

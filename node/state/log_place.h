@@ -2,8 +2,10 @@
 
 #include <atomic>
 #include <optional>
+#include <string_view>
 
 #include "base/types.h"
+#include "base/wire.h"
 #include "node/proto/raft_internal.pb.h"
 
 namespace strata::node {
@@ -26,6 +28,22 @@ struct LogPlace {
   Revision revision = {};
 };
 
+// The revision of the place in an encoded request, or 0. Skips over the rest.
+inline Revision KnownRevisionIn(std::string_view request) {
+  const auto find = [](std::string_view message, uint32_t number) {
+    wire::Reader reader(message);
+    for (wire::Field field; reader.Next(&field);) {
+      if (field.number == number) return field;
+    }
+    return wire::Field{};
+  };
+  const wire::Field header =
+      find(request, etcdserverpb::InternalRaftRequest::kHeaderFieldNumber);
+  return Revision(static_cast<int64_t>(
+      find(header.bytes, etcdserverpb::RequestHeader::kKnownRevisionFieldNumber)
+          .varint));
+}
+
 // For a log that has no write: a request that only records the revision before
 // it. It lists the alarms, which changes nothing.
 inline etcdserverpb::InternalRaftRequest PlaceRequest(Revision revision) {
@@ -33,6 +51,19 @@ inline etcdserverpb::InternalRaftRequest PlaceRequest(Revision revision) {
   request.mutable_alarm();
   request.mutable_header()->set_known_revision(revision.value());
   return request;
+}
+
+// The log lacks the revisions of a sorted load (Store::Ingest). It has one of
+// these requests before each piece, and one after it. Only they name the index
+// of their place and have no ID.
+inline etcdserverpb::InternalRaftRequest LoadRequest(const LogPlace& place) {
+  etcdserverpb::InternalRaftRequest request = PlaceRequest(place.revision);
+  request.mutable_header()->set_known_index(place.index.value());
+  return request;
+}
+inline bool IsLoadRequest(const etcdserverpb::InternalRaftRequest& request) {
+  return request.has_alarm() && request.header().id() == 0 &&
+         request.header().known_index() != 0;
 }
 
 // The last place that was applied. One thread sets it, and any may read it.
