@@ -2,6 +2,8 @@
 #define STRATA_INCLUDE_STRATA_BULK_LOADER_H_
 
 #include <cstdint>
+#include <memory>
+#include <string>
 #include <string_view>
 
 #include "strata/db.h"
@@ -17,7 +19,7 @@ struct BulkLoadOptions {
 };
 
 // Loads any number of keys into a Db quickly and in bounded memory: it writes
-// them in batches, and waits for the disk only at the end.
+// them in batches, and does not wait for the disk after each.
 //
 //   strata::BulkLoader loader(db.get());
 //   for (const auto& [key, value] : rows) {
@@ -27,6 +29,12 @@ struct BulkLoadOptions {
 //
 // The store need not be empty, keys may come in any order, and the last put of
 // a key wins. Other threads may read and write meanwhile.
+//
+// Keys in ascending order load several times faster. After about 2,000 of them,
+// the loader collects up to 8 MiB of batches. A store from Db::Open then writes
+// them to its files at once, without the log, while other writes wait. A store
+// that needs every record in its log, such as one with an archive, gets the
+// batches one by one.
 //
 // A load is not atomic. Each batch is one revision, which readers and watchers
 // see as soon as it is written. After an error, a crash or a power loss, the
@@ -41,6 +49,7 @@ class BulkLoader {
   explicit BulkLoader(Db* db, const BulkLoadOptions& options = {});
   BulkLoader(const BulkLoader&) = delete;
   BulkLoader& operator=(const BulkLoader&) = delete;
+  ~BulkLoader();
 
   // Copies the key and the value. An error, which may be about an earlier put,
   // ends the load: every later call returns it too.
@@ -56,12 +65,20 @@ class BulkLoader {
   uint64_t written() const { return written_; }
 
  private:
-  StatusOr<Revision> WritePending(bool sync);
+  struct Piece;
+
+  // Moves the pending batch into the piece, or else leaves the piece empty.
+  Status Collect();
+  Status WritePiece();
+  StatusOr<Revision> Write(WriteBatch* batch, bool sync);
 
   Db* const db_;
   const BulkLoadOptions options_;
   Status status_;
   WriteBatch pending_;
+  std::unique_ptr<Piece> piece_;  // precedes pending_; may be null
+  std::string last_key_;
+  uint64_t ascending_ = 0;  // the last puts that were after the one before
   uint64_t written_ = 0;
 };
 

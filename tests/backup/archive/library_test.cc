@@ -16,6 +16,7 @@
 #include "extras/archive/restore/scratch_store.h"
 #include "extras/archive/store/testing/memory_store.h"
 #include "extras/archive/writer/s3_driver.h"
+#include "strata/bulk_loader.h"
 #include "strata/db.h"
 #include "strata/member.h"
 
@@ -95,6 +96,24 @@ TEST_F(LibraryTest, CloseUploadsEverythingAndAReopenContinues) {
     EXPECT_EQ(db->GetArchiveStatus().status().code(), Code::kUnavailable);
   }
   EXPECT_EQ(Restored(), "a b c ");
+}
+
+// Without the archive, only the first load may go past the log.
+TEST_F(LibraryTest, HasSortedLoadsFromBeforeItAndDuringIt) {
+  const ArchiveOptions archive = options_.archive;
+  for (const std::string last : {"a", "b", "c", "d"}) {
+    options_.archive = last == "a" || last == "c" ? ArchiveOptions() : archive;
+    const auto db = Open();
+    if (!options_.archive.url.empty())
+      CHECK_OK(db->WaitArchived(db->revision(), kPatience));
+    BulkLoader loader(db.get());
+    for (int i = 10'000; i < 17'000; ++i)
+      CHECK_OK(loader.Put(std::to_string(i), ""));
+    CHECK_OK(loader.Put(last, ""));
+    CHECK_OK(loader.Finish());
+    CHECK_OK(db->Close());
+  }
+  EXPECT_TRUE(Restored().ends_with("a b c d ")) << Restored();
 }
 
 TEST_F(LibraryTest, WaitArchivedDoesNotWaitForTheInterval) {
