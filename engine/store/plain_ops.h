@@ -27,6 +27,10 @@ struct PlainOp {
             .ignore_lease = ignore_lease,
             .ttl = ttl};
   }
+  Op request() const {
+    if (deletes) return DeleteRangeRequest{.range = range()};
+    return put();
+  }
   KeyRange range() const { return {key, deletes ? value : std::string_view()}; }
 
   bool deletes = false;

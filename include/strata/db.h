@@ -41,6 +41,7 @@
 // NOLINTBEGIN(google-default-arguments): programs rely on these defaults.
 namespace strata {
 namespace api {
+class LocalStore;
 class TurnQueue;
 struct Unprefixed;
 }  // namespace api
@@ -454,6 +455,8 @@ class Db {
   // `*prefix` and returns that Db, so that the two share one queue. One that
   // stores its keys as they are given returns itself.
   virtual Db* ForwardsTo(std::string* /*prefix*/) { return nullptr; }
+  // The short path of transactions, in a store that is not replicated.
+  virtual api::LocalStore* local_store() { return nullptr; }
   friend struct api::Unprefixed;
 };
 

@@ -13,6 +13,9 @@
 namespace strata {
 
 struct IteratorOptions;  // strata/iterator.h
+namespace api {
+struct BatchOps;
+}
 
 struct WriteOptions {
   // Overrides DbOptions::durability for this write. True: the write is on disk
@@ -90,6 +93,7 @@ class WriteBatch {
   WriteBatch WithoutOverlaps() const;
 
  private:
+  friend struct api::BatchOps;
   void Add(const Operation& operation);
 
   std::string buffer_;

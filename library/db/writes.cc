@@ -2,8 +2,9 @@
 
 #include "base/shortage.h"
 #include "base/status.h"
+#include "engine/key_bounds.h"
 #include "engine/store/txn_writes.h"
-#include "library/db/batch_txn.h"
+#include "library/db/batch_ops.h"
 #include "strata/db.h"
 
 // Db's default writes.
@@ -17,6 +18,13 @@ StatusOr<PutResult> Db::Put(std::string_view key, std::string_view value,
   return PutResult{.revision = written.revision, .prev = {}};
 } catch (const std::bad_alloc&) {
   return OutOfMemoryError(Code::kUnavailable);
+}
+
+StatusOr<DeleteRangeResult> Db::DeleteWithin(
+    const IteratorOptions& bounds) try {
+  return DeleteRange({.range = KeyBounds::Of(bounds).range()});
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError();
 }
 
 // NOLINTNEXTLINE(google-default-arguments): see db.h

@@ -10,6 +10,7 @@
 
 #include "engine/history/read/past_range.h"
 #include "library/db/changes.h"
+#include "library/db/txn/local_store.h"
 #include "library/embedded/store_reads.h"
 #include "library/embedded/stored_diff.h"
 #include "node/directory/read_only_store.h"
@@ -110,6 +111,7 @@ std::shared_ptr<engine::PinnedReader> HeldStore::Pin() const {
 
 StatusOr<ReadView> HeldStore::NewView(ViewPins* pins, Revision revision) const {
   std::shared_ptr<engine::PinnedReader> reader = Pin();
+  if (api::views_see_withheld) reader->IncludeWithheld();
   if (revision <= Revision()) revision = reader->revision();
   RETURN_IF_ERROR(engine::CheckViewRevision(*reader, revision));
   if (read_only_ == nullptr) {

@@ -50,10 +50,14 @@ StatusOr<LeaseStatus> NodeDb::GetLease(LeaseId id) const {
   const engine::LeaseTable& leases = node_->store()->leases();
   const std::optional<engine::LeaseRecord> lease = leases.Find(id);
   if (!lease.has_value()) return errors::LeaseNotFound();
+  std::vector<std::string> keys = leases.Keys(id);
+  // The list includes withheld writes.
+  if (committer_->withholds() && !InCallback())
+    RETURN_IF_ERROR(committer_->AwaitGroup());
   return LeaseStatus{.id = id,
                      .ttl_seconds = lease->ttl_seconds,
                      .left = left,
-                     .keys = leases.Keys(id)};
+                     .keys = std::move(keys)};
 }
 
 StatusOr<LeaseStatus> NodeDb::GetReplicatedLease(LeaseId id) const {

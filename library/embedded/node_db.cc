@@ -17,6 +17,8 @@ void NodeDb::Attach(const Deps& deps) {
   watch_feeder_ = deps.watch_feeder;
   replicated_ = deps.replicated;
   archive_ = deps.archive;
+  if (!replicated_) keyspace_ = store_->Pin()->keyspace();
+  committer_.emplace(node_, loop_);
   gate_.Open(node_->store());
   quota_.emplace(&options_, node_->store(), deps.member_dir);
   const AutoCompactionOptions& keep = options_.auto_compaction;
@@ -30,7 +32,7 @@ void NodeDb::Attach(const Deps& deps) {
                                 .quota_bytes = quota_->bytes()};
   if (deps.replicated) {
     parts.propose_replicated = [this](const auto& request) {
-      return ProposeReplicated(request, std::nullopt).status();
+      return ProposeReplicated(request, {}).status();
     };
   }
   auto_compaction_ = std::make_unique<AutoCompaction>(keep, std::move(parts));
@@ -44,6 +46,7 @@ void NodeDb::Fail(const Status& error) {
 void NodeDb::Detach(Closing closing) {
   calls()->Close();
   pending_.Abort(StoreClosedError());
+  if (committer_.has_value()) committer_->Close();
   gate_.Close();
   calls()->Drain();
   readers_.Close();

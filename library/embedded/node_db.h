@@ -13,8 +13,12 @@
 #include "base/host/reply.h"
 #include "base/loop/combining_loop.h"
 #include "base/mutex.h"
+#include "library/db/author.h"
+#include "library/db/txn/local_store.h"
+#include "library/db/txn/outside_writes.h"
 #include "library/embedded/auto_compaction.h"
 #include "library/embedded/callbacks.h"
+#include "library/embedded/committer.h"
 #include "library/embedded/own_result.h"
 #include "library/embedded/pending_calls.h"
 #include "library/embedded/reused_request.h"
@@ -25,6 +29,7 @@
 #include "node/common/errors.h"
 #include "node/node.h"
 #include "node/proto/raft_internal.pb.h"
+#include "node/quota_room.h"
 #include "strata/db.h"
 
 namespace strata::archive {
@@ -38,9 +43,9 @@ enum class Closing { kThoroughly, kQuickly };
 
 // Db's calls on a node that a subclass or a server owns: a single node, a raft
 // member, or a node on a replication plug-in. It must outlive the node's
-// flushes. node_db.cc attaches and detaches it; StoreDb, writes.cc and
-// leases.cc have most calls.
-class NodeDb : public StoreDb<NodeDb> {
+// flushes. node_db.cc attaches and detaches it; StoreDb, writes.cc,
+// transactions.cc and leases.cc have most calls.
+class NodeDb : public StoreDb<NodeDb>, public api::LocalStore {
  public:
   // All are used until Detach and Release have returned.
   struct Deps {
@@ -101,6 +106,15 @@ class NodeDb : public StoreDb<NodeDb> {
   StatusOr<ArchiveStatus> GetArchiveStatus() const override;
   Status WaitArchived(Revision revision, Duration timeout) override;
 
+  // api::LocalStore. REQUIRES: not replicated
+  StatusOr<std::optional<Record>> ReadAt(std::string_view key,
+                                         Revision* at) override;
+  StatusOr<std::optional<WriteResult>> TryCommit(const Commit& commit) override;
+  StatusOr<std::optional<int64_t>> TryAdd(const Addition& addition) override;
+  Status AwaitDurable(Revision revision) override;
+  StatusOr<Revision> BeginExclusive(uint64_t attempt) override;
+  Status EndExclusive(uint64_t attempt) override;
+
   struct GroupedWrite {
     etcdserverpb::InternalRaftRequest* request = nullptr;  // validated
     bool sync = true;
@@ -146,7 +160,7 @@ class NodeDb : public StoreDb<NodeDb> {
   }
   // The same for a read of `range` at `revision`, which also waits for expiry.
   Status BeforeRead(const KeyRange& range, Revision revision) const;
-  Status AwaitExpiry(const KeyRange& range, bool local) const;
+  Status AwaitExpiry(const std::vector<KeyRange>& ranges, bool local) const;
   // OK if the store may be read without catching up.
   virtual Status CheckLocalCopy() const { return Status::Ok(); }
   // Clears the NOSPACE alarms that no other member would clear.
@@ -160,13 +174,38 @@ class NodeDb : public StoreDb<NodeDb> {
     return node_->CheckedWallNow();
   }
 
-  // Node::WriteNow, unless other writes are in flight or a limit is reached.
+  api::LocalStore* local_store() override {
+    return replicated_ ? nullptr : this;
+  }
+  bool Syncs(std::optional<bool> sync = std::nullopt) const {
+    return sync.value_or(options_.durability.mode ==
+                         DurabilityMode::kEachWrite);
+  }
+  // Whether this thread runs the function of an exclusive transaction.
+  bool CallerHoldsWrites() const {
+    const uint64_t holder = committer_->holder();
+    return holder != 0 && holder == (api::current_attempt & ~api::kOutsideBit);
+  }
+  // Its own change of keys would wait for it for ever.
+  Status RefuseOwnHold() const;
+
+  // Runs a job of the Committer that adds `cost` to the quota and logs about
+  // `bytes`. OK, without running it, if the write has to be proposed.
+  template <typename Job>
+  Status RunJob(const Committer::Terms& terms, uint64_t cost, uint64_t bytes,
+                const Job& job);
+  // RunJob, if it has to wait for other writers, for room or for the disk.
+  Status QueueJob(const Committer::Terms& terms, uint64_t cost, uint64_t bytes,
+                  const std::function<Committer::Next(node::SyncTime)>& job);
+  // Node::WriteNow as a job.
   std::optional<StatusOr<node::PlainWrite::Result>> WriteNow(
       const node::PlainWrite& write, std::optional<bool> sync = std::nullopt);
+  StatusOr<std::optional<WriteResult>> ProposeCommit(
+      const Commit& commit, const api::TakenAuthor& author);
   // Checks the quota and proposes.
   StatusOr<node::ApplyResult> Write(etcdserverpb::InternalRaftRequest* request,
-                                    std::optional<bool> sync = std::nullopt);
-  Status CheckQuota(const etcdserverpb::InternalRaftRequest& request,
+                                    const node::WriteTerms& terms = {});
+  Status CheckQuota(uint64_t cost, uint64_t request_bytes,
                     bool etcd_quota = false);
   // Compacts as the retention allows, and waits, while `missing` returns bytes.
   Status MakeRoom(const std::function<uint64_t()>& missing);
@@ -183,14 +222,15 @@ class NodeDb : public StoreDb<NodeDb> {
   // Applies backpressure, proposes and waits.
   StatusOr<node::ApplyResult> Propose(
       etcdserverpb::InternalRaftRequest* request,
-      std::optional<bool> sync = std::nullopt);
+      const node::WriteTerms& terms = {});
   StatusOr<node::ApplyResult> ProposeReplicated(
       const etcdserverpb::InternalRaftRequest& request,
-      std::optional<bool> sync);
+      const node::WriteTerms& terms);
 
   // Writes, and returns the result of such a request.
   template <typename Result>
-  StatusOr<Result> WriteFor(etcdserverpb::InternalRaftRequest* request);
+  StatusOr<Result> WriteFor(etcdserverpb::InternalRaftRequest* request,
+                            const node::WriteTerms& terms = {});
   // Overwrites `proposal` with `txn`, and checks it.
   Status Encode(const TxnRequest& txn,
                 etcdserverpb::InternalRaftRequest* proposal) const;
@@ -214,12 +254,14 @@ class NodeDb : public StoreDb<NodeDb> {
   node::Node* node_ = nullptr;
   // The node's store, cached here to save each read a virtual call.
   const engine::Store* store_ = nullptr;
+  const engine::Keyspace* keyspace_ = nullptr;  // null if it is replicated
   node::Expirer* expirer_ = nullptr;
   CombiningLoop* loop_ = nullptr;
   Loop* flusher_ = nullptr;
   Loop* watch_feeder_ = nullptr;
   archive::Service* archive_ = nullptr;
   std::optional<StoreQuota> quota_;
+  mutable std::optional<Committer> committer_;
 
   WriteGate gate_{options_.max_tail_bytes};
   mutable PendingCalls pending_;
@@ -235,6 +277,21 @@ class NodeDb : public StoreDb<NodeDb> {
   mutable Mutex node_mutex_;
   Revision last_revision_ GUARDED_BY(node_mutex_);  // once node_ is null
 };
+
+template <typename Job>
+Status NodeDb::RunJob(const Committer::Terms& terms, uint64_t cost,
+                      uint64_t bytes, const Job& job) {
+  if (replicated_ || !node_->TakesPlainWrites()) return Status::Ok();
+  const uint64_t memtable_bytes = store_->memtable_bytes();
+  const uint64_t left =
+      node::QuotaRoom(quota_->bytes(), store_).Left(memtable_bytes);
+  if (cost < left && !quota_->IsWarningDue(left) &&
+      gate_.IsClear(memtable_bytes) && committer_->TryAlone(terms, job)) {
+    NoteWrite(cost);
+    return Status::Ok();
+  }
+  return QueueJob(terms, cost, bytes, std::cref(job));
+}
 
 // Only reads.cc instantiates the reads of StoreDb. Otherwise the linker might
 // choose the copy in a subclass's file, which may be compiled with less

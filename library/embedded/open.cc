@@ -82,6 +82,12 @@ StatusOr<std::unique_ptr<Db>> OpenGuarded(std::string directory,
     return may_create ? ExcludeOtherCreators(options.env, directory, try_open)
                       : try_open();
   }));
+  const auto find_local = [&](Db& opened) {
+    if (api::Unprefixed::LocalStoreOf(&opened) != nullptr)
+      db->OfferLocalStore();
+    return Status::Ok();
+  };
+  RETURN_IF_ERROR(db->guard()->Run(api::CallKind::kRead, find_local));
   return db;
 }
 

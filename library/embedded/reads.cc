@@ -13,18 +13,19 @@ namespace strata::embed {
 Status NodeDb::BeforeRead(const KeyRange& range, Revision revision) const {
   if (replicated_) RETURN_IF_ERROR(BeforeKeylessRead());
   if (revision > Revision() || !expirer_->IsBehind()) return Status::Ok();
-  return AwaitExpiry(range, options_.local_reads);
+  return AwaitExpiry({range}, options_.local_reads);
 }
 
-// The delete may have to wait for the callback that calls this.
-Status NodeDb::AwaitExpiry(const KeyRange& range, bool local) const {
-  if (!expirer_->IsBehind() || InCallback() ||
+// The delete may have to wait for the callback or the exclusive transaction
+// that calls this.
+Status NodeDb::AwaitExpiry(const std::vector<KeyRange>& ranges,
+                           bool local) const {
+  if (!expirer_->IsBehind() || InCallback() || CallerHoldsWrites() ||
       (local && !expirer_->HoldsLocalReads())) {
     return Status::Ok();
   }
-  return Await<Status>("a read", [&](const auto& reply) {
-    expirer_->Await(std::vector{range}, reply);
-  });
+  return Await<Status>(
+      "a read", [&](const auto& reply) { expirer_->Await(ranges, reply); });
 }
 
 template class StoreDb<NodeDb>;
@@ -33,7 +34,7 @@ StatusOr<ReadView> NodeDb::NewLocalView() const {
   const Call call(calls());
   if (call.refused()) return StoreClosedError();
   RETURN_IF_ERROR(CheckLocalCopy());
-  RETURN_IF_ERROR(AwaitExpiry(kAllKeys, /*local=*/true));
+  RETURN_IF_ERROR(AwaitExpiry({kAllKeys}, /*local=*/true));
   return HeldStore(store_).NewView(pins(), Revision());
 }
 
@@ -41,8 +42,12 @@ StatusOr<DbStats> NodeDb::GetStats() const {
   return ReadKeyless([this](HeldStore store) {
     // Deleting expired keys fails if the store cannot be written. Ignore that
     // error, because the user needs the sizes most in just that case.
-    AwaitExpiry(kAllKeys, options_.local_reads).IgnoreError();
-    return StatusOr(StatsOf(*store));
+    AwaitExpiry({kAllKeys}, options_.local_reads).IgnoreError();
+    const DbStats stats = StatsOf(*store);
+    // The count of keys includes withheld writes.
+    if (committer_->withholds() && !InCallback())
+      committer_->AwaitGroup().IgnoreError();
+    return StatusOr(stats);
   });
 }
 

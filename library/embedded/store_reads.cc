@@ -153,6 +153,13 @@ StatusOr<std::optional<Record>> ReadRecord(const engine::Store& store,
   return RecordOf(&*copy);
 }
 
+StatusOr<std::optional<Record>> ReadUncompactedRecord(
+    const engine::Store& store, std::string_view key, Revision revision) {
+  StatusOr<engine::KeyCopy> copy = store.CopyKey(key, revision);
+  if (!copy.ok()) return copy.status();
+  return RecordOf(&*copy);
+}
+
 StatusOr<std::optional<Record>> ReadRecord(const engine::PinnedReader& reader,
                                            std::string_view key,
                                            Revision revision) {

@@ -22,6 +22,9 @@ StatusOr<std::optional<Record>> ReadRecord(const engine::Store& store,
 StatusOr<std::optional<Record>> ReadRecord(const engine::PinnedReader& reader,
                                            std::string_view key,
                                            Revision revision);
+// Unlike those, it does not look into kept history.
+StatusOr<std::optional<Record>> ReadUncompactedRecord(
+    const engine::Store& store, std::string_view key, Revision revision);
 StatusOr<std::vector<WatchedChange>> ReadHistory(const engine::Store& store,
                                                  std::string_view key,
                                                  const HistoryOptions& options);

@@ -7,15 +7,15 @@
 #include "node/state/validate.h"
 
 namespace strata::embed {
+namespace {
 
-Status NameLimit(const Status& error,
-                 const etcdserverpb::InternalRaftRequest& request,
-                 const DbOptions& options) {
+Status NameLimitOf(const Status& error, uint64_t request_bytes,
+                   const DbOptions& options) {
   if (error.reason() == Reason::kRequestTooLarge) {
     return error.WithHint(
         Format("it has {} bytes, and DbOptions::max_request_bytes is {}; raise "
                "the option, or write less at a time",
-               request.ByteSizeLong(), options.max_request_bytes));
+               request_bytes, options.max_request_bytes));
   }
   if (error.reason() == Reason::kTooManyOps) {
     if (options.max_txn_ops == DbOptions::kDefaultTxnOps) {
@@ -34,6 +34,23 @@ Status NameLimit(const Status& error,
         "DbOptions::quota_bytes; delete keys and compact, or raise the limit");
   }
   return error;
+}
+
+}  // namespace
+
+Status NameLimit(const Status& error,
+                 const etcdserverpb::InternalRaftRequest& request,
+                 const DbOptions& options) {
+  return NameLimitOf(error, request.ByteSizeLong(), options);
+}
+
+Status CheckPlainLimits(uint64_t count, std::string_view ops,
+                        const DbOptions& options) {
+  if (count > options.max_txn_ops)
+    return NameLimitOf(errors::TooManyOps(), ops.size(), options);
+  if (ops.size() > options.max_request_bytes)
+    return NameLimitOf(errors::RequestTooLarge(), ops.size(), options);
+  return Status::Ok();
 }
 
 }  // namespace strata::embed

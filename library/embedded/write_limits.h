@@ -1,5 +1,8 @@
 #pragma once
 
+#include <cstdint>
+#include <string_view>
+
 #include "base/status.h"
 #include "node/proto/raft_internal.pb.h"
 #include "strata/options.h"
@@ -11,5 +14,9 @@ namespace strata::embed {
 Status NameLimit(const Status& error,
                  const etcdserverpb::InternalRaftRequest& request,
                  const DbOptions& options);
+
+// The same errors for a batch of plain operations, which `count` stands for.
+Status CheckPlainLimits(uint64_t count, std::string_view ops,
+                        const DbOptions& options);
 
 }  // namespace strata::embed

@@ -11,13 +11,14 @@
 #include "engine/store/pinned_reader.h"
 #include "engine/store/txn_writes.h"
 #include "library/db/author.h"
-#include "library/db/batch_txn.h"
+#include "library/db/batch_ops.h"
 #include "library/db/txn_shape.h"
 #include "library/embedded/node_db.h"
 #include "library/embedded/write_limits.h"
 #include "node/quota_room.h"
 #include "node/state/convert.h"
 #include "node/state/count_guard.h"
+#include "node/state/entry_stamp.h"
 #include "node/state/quota.h"
 #include "node/state/validate.h"
 #include "node/write_memory.h"
@@ -46,27 +47,53 @@ constexpr int kAuthAttempts = 10;
 
 }  // namespace
 
-// Concurrent writes are proposed instead, so that they share a sync.
+Status NodeDb::RefuseOwnHold() const {
+  if (!CallerHoldsWrites()) return Status::Ok();
+  return FailedPreconditionError(
+             "the function of an exclusive transaction has tried to change "
+             "keys past the transaction, and that write would wait for the "
+             "transaction; write through the transaction, or after it")
+      .WithReason(Reason::kOwnWrite);
+}
+
+Status NodeDb::QueueJob(
+    const Committer::Terms& terms, uint64_t cost, uint64_t bytes,
+    const std::function<Committer::Next(node::SyncTime)>& job) {
+  // Propose has the better error for a request that is too large.
+  if (InCallback() || bytes > options_.max_request_bytes) return Status::Ok();
+  if (terms.holder == 0) RETURN_IF_ERROR(RefuseOwnHold());
+  RETURN_IF_ERROR(CheckQuota(cost, bytes));
+  // The writers that wait for a holder may have filled the gate.
+  const Status admitted = gate_.Enter(bytes, /*may_wait=*/terms.holder == 0);
+  if (!admitted.ok()) return ExplainFullDisk(admitted);
+  const WriteGate::Entered entered{&gate_, bytes};
+  return committer_->Run(terms, job);
+}
+
 std::optional<StatusOr<node::PlainWrite::Result>> NodeDb::WriteNow(
     const node::PlainWrite& write, std::optional<bool> sync) {
   std::optional<StatusOr<node::PlainWrite::Result>> result;
-  if (replicated_ || !write.is_plain()) return result;
-  const engine::Store* const store = node_->store();
-  const uint64_t memtable_bytes = store->memtable_bytes();
-  const uint64_t left =
-      node::QuotaRoom(quota_->bytes(), store).Left(memtable_bytes);
-  if (write.quota_cost() < left && !quota_->IsWarningDue(left) &&
-      gate_.IsClear(memtable_bytes)) {
-    loop_->RunIfIdle([&] { result = node_->WriteNow(write, sync); });
+  if (!write.is_plain()) return result;
+  Status ran = RunJob({.sync = Syncs(sync)}, write.quota_cost(),
+                      write.body_bytes(), [&](node::SyncTime time) {
+                        result = node_->WriteNow(write, time);
+                        return Committer::Next::kReturns;
+                      });
+  if (!ran.ok()) {
+    result = std::move(ran);
+  } else if (result.has_value() && !result->ok()) {
+    result = ExplainFullDisk(result->status());
   }
-  if (result && result->ok()) NoteWrite(write.quota_cost());
   return result;
 }
 
 StatusOr<node::ApplyResult> NodeDb::Write(InternalRaftRequest* request,
-                                          std::optional<bool> sync) {
-  RETURN_IF_ERROR(CheckQuota(*request));
-  StatusOr<node::ApplyResult> result = Propose(request, sync);
+                                          const node::WriteTerms& terms) {
+  if (node::NeedsTime(*request) && !terms.passes_hold)
+    RETURN_IF_ERROR(RefuseOwnHold());
+  RETURN_IF_ERROR(
+      CheckQuota(node::QuotaCost(*request), request->ByteSizeLong()));
+  StatusOr<node::ApplyResult> result = Propose(request, terms);
   if (result.ok()) return result;
   if (result.status().reason() != Reason::kNoSpace) {
     return ExplainFullDisk(result.status());
@@ -74,7 +101,7 @@ StatusOr<node::ApplyResult> NodeDb::Write(InternalRaftRequest* request,
   // The request fits, so the alarm is outdated: a server, a client or an
   // earlier release has left it.
   RETURN_IF_ERROR(ClearSpaceAlarms());
-  return Propose(request, sync);
+  return Propose(request, terms);
 }
 
 void NodeDb::WriteGroup(std::span<GroupedWrite> writes) {
@@ -83,8 +110,10 @@ void NodeDb::WriteGroup(std::span<GroupedWrite> writes) {
   Status admitted = call.refused() ? StoreClosedError() : ClearSpaceAlarms();
   uint64_t bytes = 0;
   for (GroupedWrite& write : writes) {
-    write.status =
-        admitted.ok() ? CheckQuota(*write.request, write.etcd_quota) : admitted;
+    write.status = admitted.ok() ? CheckQuota(node::QuotaCost(*write.request),
+                                              write.request->ByteSizeLong(),
+                                              write.etcd_quota)
+                                 : admitted;
     if (!write.status.ok()) continue;
     node_->auth()->NameRoot(write.request);
     bytes += write.request->ByteSizeLong();
@@ -146,8 +175,8 @@ Status NodeDb::ClearSpaceAlarms() {
   return Status::Ok();
 }
 
-Status NodeDb::CheckQuota(const InternalRaftRequest& request, bool etcd_quota) {
-  const uint64_t cost = node::QuotaCost(request);
+Status NodeDb::CheckQuota(uint64_t cost, uint64_t request_bytes,
+                          bool etcd_quota) {
   if (cost > 0) NoteWrite(cost);
   uint64_t quota =
       quota_->bytes() < 0 ? UINT64_MAX : static_cast<uint64_t>(quota_->bytes());
@@ -163,7 +192,7 @@ Status NodeDb::CheckQuota(const InternalRaftRequest& request, bool etcd_quota) {
   if (etcd_quota) quota = std::min<uint64_t>(quota, node::kDefaultQuotaBytes);
   if (cost == 0 || before + cost < quota) return Status::Ok();
   // A request that could never be accepted says so, as in etcd.
-  if (request.ByteSizeLong() > options_.max_request_bytes) {
+  if (request_bytes > options_.max_request_bytes) {
     return errors::RequestTooLarge();
   }
   if (InCallback()) {
@@ -210,25 +239,26 @@ Status NodeDb::MakeRoom(const std::function<uint64_t()>& missing) {
 }
 
 StatusOr<node::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
-                                            std::optional<bool> sync) {
+                                            const node::WriteTerms& terms) {
   // The owner of the directory has all permissions.
   node_->auth()->NameRoot(request);
   const uint64_t bytes = request->ByteSizeLong();
   // The flusher cannot wait for itself, nor the log for the flusher.
   const bool on_loop = loop_->InLoop();
-  RETURN_IF_ERROR(
-      gate_.Enter(bytes, /*may_wait=*/!on_loop && !flusher_->InLoop()));
+  const bool may_wait = !on_loop && !flusher_->InLoop() && !terms.passes_hold &&
+                        !CallerHoldsWrites();
+  RETURN_IF_ERROR(gate_.Enter(bytes, may_wait));
   const WriteGate::Entered entered{&gate_, bytes};
   bool done = false;
   StatusOr<node::ApplyResult> result = node::ApplyResult();
   if (on_loop) {
     result = WouldDeadlock("a write");
   } else if (replicated_) {
-    result = ProposeReplicated(*request, sync);
+    result = ProposeReplicated(*request, terms);
   } else {
     // The caller's thread does the work if no other does.
     loop_->RunUntilDone(&done, [&] {
-      node_->ProposeWith(request, {sync},
+      node_->ProposeWith(request, terms,
                          [&](StatusOr<node::ApplyResult> reply) {
                            result = std::move(reply);
                            done = true;
@@ -239,7 +269,7 @@ StatusOr<node::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
 }
 
 StatusOr<node::ApplyResult> NodeDb::ProposeReplicated(
-    const InternalRaftRequest& request, std::optional<bool> sync) {
+    const InternalRaftRequest& request, const node::WriteTerms& terms) {
   for (int attempt = 1;; ++attempt) {
     // The node borrows the request until it replies, which may be after Close
     // has ended this call.
@@ -248,7 +278,7 @@ StatusOr<node::ApplyResult> NodeDb::ProposeReplicated(
     auto result =
         Await<StatusOr<node::ApplyResult>>("a write", [&](const auto& reply) {
           node_->ProposeWith(
-              copy.get(), {sync},
+              copy.get(), terms,
               [copy, reply](StatusOr<node::ApplyResult> applied) {
                 reply(std::move(applied));
               });
@@ -263,8 +293,9 @@ StatusOr<node::ApplyResult> NodeDb::ProposeReplicated(
 }
 
 template <typename Result>
-StatusOr<Result> NodeDb::WriteFor(InternalRaftRequest* request) {
-  StatusOr<node::ApplyResult> applied = Write(request);
+StatusOr<Result> NodeDb::WriteFor(InternalRaftRequest* request,
+                                  const node::WriteTerms& terms) {
+  StatusOr<node::ApplyResult> applied = Write(request, terms);
   if (!applied.ok()) {
     return NameLimit(applied.status(), *request, options_);
   }
@@ -327,7 +358,9 @@ StatusOr<TxnResult> NodeDb::Txn(const TxnRequest& request) {
     return node_->Probe(proposal->txn(), options_.max_txn_ops);
   const api::TakenAuthor author;
   author.SetIn(proposal->mutable_txn());
-  StatusOr<TxnResult> result = WriteFor<TxnResult>(proposal.get());
+  StatusOr<TxnResult> result = WriteFor<TxnResult>(
+      proposal.get(),
+      {.passes_hold = CallerHoldsWrites() && !engine::HasWrite(request)});
   if (result.ok()) proposal.Keep();
   return result;
 }
@@ -342,26 +375,24 @@ StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
                        .unchanged = true};
   }
   const api::TakenAuthor author;
-  const TxnRequest txn = api::TxnOf(batch);
-  const node::PlainWrite write(txn, options_.max_txn_ops, author.name());
+  // The parts into which a deleted range is split count as one operation.
+  const bool overlaps = api::MayOverlap(batch);
+  const WriteBatch disjoint = overlaps ? batch.WithoutOverlaps() : WriteBatch();
+  const std::string_view ops = api::BatchOps::Of(overlaps ? disjoint : batch);
+  RETURN_IF_ERROR(CheckPlainLimits(
+      overlaps ? std::min(batch.size(), disjoint.size()) : batch.size(), ops,
+      options_));
+  const auto write = node::PlainWrite::Batch(ops, author.name());
   if (const auto written = WriteNow(write, options.sync)) {
     if (!written->ok()) return written->status();
     return WriteResult{(*written)->revision, (*written)->deleted == 0};
   }
   ReusedRequest proposal(&txn_request_);
-  // A plain batch has no overlaps. The transaction's own check would not prove
-  // that, because it lets deletes overlap.
-  if (!write.is_plain() || !Encode(txn, proposal.get()).ok()) {
-    Status valid = Encode(api::TxnOf(batch.WithoutOverlaps()), proposal.get());
-    // The parts into which a deleted range was split count as one operation.
-    if (valid.reason() == Reason::kTooManyOps &&
-        batch.size() <= options_.max_txn_ops) {
-      valid = node::CheckTxn(proposal->txn(), INT64_MAX);
-    }
-    if (!valid.ok()) return NameLimit(valid, *proposal.get(), options_);
-  }
+  node::ToProto(api::TxnOf(ops), proposal->mutable_txn());
+  if (!write.is_plain())
+    RETURN_IF_ERROR(node::CheckTxn(proposal->txn(), INT64_MAX));
   author.SetIn(proposal->mutable_txn());
-  const auto applied = Write(proposal.get(), options.sync);
+  const auto applied = Write(proposal.get(), {.sync = options.sync});
   if (!applied.ok()) {
     return NameLimit(applied.status(), *proposal.get(), options_);
   }

@@ -16,7 +16,7 @@
 #include "engine/stamp.h"
 #include "engine/store/txn_writes.h"
 #include "library/db/author.h"
-#include "library/db/batch_txn.h"
+#include "library/db/batch_ops.h"
 #include "library/db/keep.h"
 #include "library/db/txn_shape.h"
 #include "library/embedded/callbacks.h"

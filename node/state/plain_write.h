@@ -52,6 +52,7 @@ class PlainWrite {
 
   std::string_view by() const { return by_; }
   uint64_t call() const { return call_; }
+  uint64_t body_bytes() const { return body_bytes_; }
   uint64_t operations() const { return operations_; }
   int64_t puts() const { return puts_; }
   bool deletes_ranges() const { return deletes_ranges_; }

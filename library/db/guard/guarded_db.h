@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "engine/store/txn_writes.h"
 #include "library/db/forwarding_db.h"
 #include "library/db/guard/guard.h"
+#include "library/db/guard/guarded_local_store.h"
 #include "library/db/guard/readers.h"
 #include "library/db/txn/outside_writes.h"
 #include "library/db/txn_shape.h"
@@ -24,6 +26,8 @@ class GuardedDb : public ForwardingDb<GuardedDb<Base, Runner>, Base> {
   explicit GuardedDb(Args&&... args) : guard_(std::forward<Args>(args)...) {}
 
   Runner* guard() const { return &guard_; }
+  // Call before the first use, if each Db of the guard has a LocalStore.
+  void OfferLocalStore() { local_.emplace(&guard_); }
 
   StatusOr<ShrinkProgress> Shrink(
       std::function<bool(const ShrinkProgress&)> progress) override {
@@ -60,8 +64,10 @@ class GuardedDb : public ForwardingDb<GuardedDb<Base, Runner>, Base> {
 
  private:
   Db* ForwardsTo(std::string* /*prefix*/) override { return this; }
+  LocalStore* local_store() override { return local_ ? &*local_ : nullptr; }
 
   mutable Runner guard_;
+  std::optional<GuardedLocalStore<Runner>> local_;
 };
 
 }  // namespace strata::api

@@ -4,7 +4,6 @@
 #include <iterator>
 #include <utility>
 
-#include "engine/store/own_compares.h"
 #include "library/db/reads.h"
 #include "library/db/session_lease.h"
 
@@ -18,39 +17,32 @@ Status MissingKey() {
       .WithReason(Reason::kEmptyKey);
 }
 
-KeyBounds IntervalUnder(const std::string& prefix, const KeyBounds& keys) {
-  KeyBounds stored = KeyBounds::OfPrefix(prefix);
-  stored.begin = prefix + keys.begin;
-  if (!keys.end.empty()) stored.end = prefix + keys.end;
-  return stored;
+template <typename Entry>
+Record RecordOfPut(const Entry& put) {
+  return Record::Copy(
+      {.key = put.first, .value = put.second.value, .lease = put.second.lease});
 }
 
-// Returns the entries of a map whose keys are in `bounds`, as two iterators.
-template <typename Map>
-auto EntriesIn(Map& map, const KeyBounds& bounds) {
-  return std::pair(
-      map.lower_bound(bounds.begin),
-      bounds.end.empty() ? map.end() : map.lower_bound(bounds.end));
-}
+}  // namespace
 
-// The part of `bounds` that a read in that direction covers up to and including
-// `key`, and the part that follows.
-KeyBounds Through(const KeyBounds& bounds, std::string_view key, bool reverse) {
+KeyBounds Attempt::Through(const KeyBounds& bounds, std::string_view key,
+                           bool reverse) {
   if (reverse) return {std::string(key), bounds.end};
   return {bounds.begin, KeyAfter(key)};
 }
-KeyBounds Beyond(const KeyBounds& bounds, std::string_view key, bool reverse) {
+
+KeyBounds Attempt::Beyond(const KeyBounds& bounds, std::string_view key,
+                          bool reverse) {
   if (reverse) return {bounds.begin, std::string(key)};
   return {KeyAfter(key), bounds.end};
 }
 
-// Fails if a span has gained a key of another kind since `read`.
-Compare KeepsItsKind(const LockSpans::Span& span, Revision read) {
+Compare Attempt::KeepsItsKind(const LockSpans::Span& span) const {
   if (span.kind == LockSpans::Kind::kLeasedData) {
     return {.range = span.keys.range(),
             .result = CompareResult::kLess,
             .target = CompareTarget::kCreate,
-            .number = read.value() + 1};
+            .number = revision_.value() + 1};
   }
   return {.range = span.keys.range(),
           .result = span.kind == LockSpans::Kind::kPlainData
@@ -59,35 +51,84 @@ Compare KeepsItsKind(const LockSpans::Span& span, Revision read) {
           .target = CompareTarget::kLease};
 }
 
-}  // namespace
+Status Attempt::NoteOutdated(Status status) {
+  if (status.reason() == Reason::kCompacted) outdated_ = true;
+  return status;
+}
+
+Status Attempt::OpenView() {
+  if (view_.has_value()) return Status::Ok();
+  struct Sight {
+    ~Sight() { views_see_withheld = false; }
+  } const sight;
+  views_see_withheld = sees_withheld_;
+  StatusOr<ReadView> view = db_->NewView(has_read_ ? revision_ : Revision());
+  RETURN_IF_ERROR(NoteOutdated(view.status()));
+  view_ = *std::move(view);
+  revision_ = view_->revision();
+  has_read_ = true;
+  return Status::Ok();
+}
+
+Status Attempt::AwaitDurable() {
+  if (!sees_withheld_) return Status::Ok();
+  if (has_read_) RETURN_IF_ERROR(local_->store()->AwaitDurable(revision_));
+  sees_withheld_ = false;
+  return Status::Ok();
+}
 
 StatusOr<RangeResult> Attempt::Read(RangeRequest request) {
-  if (hold_ && !view_.has_value()) {
-    ASSIGN_OR_RETURN(view_, db_->NewView());
-    revision_ = view_->revision();
-  }
+  if (hold_ || local_ != nullptr) RETURN_IF_ERROR(OpenView());
   request.revision = revision_;
   StatusOr<RangeResult> result =
       view_.has_value() ? view_->Range(request) : db_->Range(request);
-  if (result.ok() && revision_ == Revision()) revision_ = result->revision;
-  if (result.status().reason() == Reason::kCompacted) outdated_ = true;
+  RETURN_IF_ERROR(NoteOutdated(result.status()));
+  if (revision_ == Revision()) revision_ = result->revision;
+  has_read_ = true;
   return result;
 }
 
-bool Attempt::Overwritten(std::string_view key) const {
-  return puts_.contains(key) || deleted_keys_.contains(key) ||
-         deleted_ranges_.Contains(key);
+StatusOr<std::optional<Record>> Attempt::ReadKey(std::string_view key) {
+  if (local_ == nullptr) return FirstRecord(Read({.range = {.key = key}}));
+  if (hold_ || sees_withheld_) RETURN_IF_ERROR(OpenView());
+  StatusOr<std::optional<Record>> record =
+      view_.has_value() ? view_->Get(key) : local_->ReadAt(key, &revision_);
+  has_read_ = revision_ != Revision();
+  if (!record.ok()) record = NoteOutdated(record.status());
+  return record;
+}
+
+void Attempt::RemoveRepeatedReads() {
+  if (distinct_reads_ == read_keys_.size()) return;
+  if (!std::ranges::is_sorted(read_keys_)) std::ranges::sort(read_keys_);
+  const auto repeated = std::ranges::unique(read_keys_);
+  read_keys_.erase(repeated.begin(), repeated.end());
+  distinct_reads_ = read_keys_.size();
+}
+
+void Attempt::AddRead(std::string_view key, Revision mod_revision) {
+  constexpr size_t kUsualReads = 4, kUncheckedReads = 16384;
+  if (read_keys_.empty()) read_keys_.reserve(kUsualReads);
+  read_keys_.emplace_back(key, mod_revision);
+  if (read_keys_.size() >= kUncheckedReads + 2 * distinct_reads_)
+    RemoveRepeatedReads();
+}
+
+// Keys often come in order.
+Attempt::Puts::iterator Attempt::FindPut(std::string_view key) {
+  if (puts_.empty() || puts_.rbegin()->first < key) return puts_.end();
+  return puts_.lower_bound(key);
 }
 
 StatusOr<std::optional<Record>> Attempt::Get(std::string_view key) {
-  if (const auto own = puts_.find(key); own != puts_.end()) {
-    return std::optional(own->second.record);
+  if (const auto own = FindPut(key); own != puts_.end() && own->first == key) {
+    return std::optional(RecordOfPut(*own));
   }
-  if (Overwritten(key)) return std::optional<Record>();
-  ASSIGN_OR_RETURN(RangeResult result, Read({.range = {.key = key}}));
-  ASSIGN_OR_RETURN(std::optional<Record> record,
-                   FirstRecord(std::move(result)));
-  read_keys_.emplace(key, record ? (*record)->mod_revision : Revision());
+  if (IsDeleted(key)) return std::optional<Record>();
+  StatusOr<std::optional<Record>> record = ReadKey(key);
+  if (record.ok()) {
+    AddRead(key, record->has_value() ? (**record)->mod_revision : Revision());
+  }
   return record;
 }
 
@@ -123,7 +164,7 @@ std::vector<Record> Attempt::OwnPuts(const KeyBounds& bounds, int64_t limit,
   std::vector<Record> records;
   auto [first, last] = EntriesIn(puts_, bounds);
   while (first != last && (limit == 0 || std::ssize(records) < limit)) {
-    records.push_back((reverse ? --last : first++)->second.record);
+    records.push_back(RecordOfPut(*(reverse ? --last : first++)));
   }
   return records;
 }
@@ -152,8 +193,9 @@ StatusOr<std::vector<Record>> Attempt::Range(const TransactionRange& request) {
              });
   apply_limit(&records);
   for (const Record& record : records) {
-    if (puts_.contains(record->key)) continue;
-    read_keys_.emplace(record->key, record->mod_revision);
+    if (local_ != nullptr) break;
+    if (!puts_.contains(record->key))
+      AddRead(record->key, record->mod_revision);
   }
   // What it had deleted does not depend on the store, and was not read there.
   read_ranges_.Add(deleted_ranges_.Trim(std::move(bounds)));
@@ -169,21 +211,22 @@ Status Attempt::Put(const PutRequest& request) {
   if (request.ignore_lease && request.lease != LeaseId()) {
     return InvalidArgumentError("a put cannot both set and keep a lease");
   }
-  KeyValue kv{
-      .key = request.key, .value = request.value, .lease = request.lease};
-  std::optional<Duration> ttl = request.ttl;
-  bool ignore_lease = request.ignore_lease && !Overwritten(request.key);
-  std::string key(request.key);
-  if (const auto earlier = puts_.find(key);
-      request.ignore_lease && earlier != puts_.end()) {
-    // It keeps what this attempt has given the key, not what the store has.
-    kv.lease = earlier->second.record->lease;
-    if (!ttl) ttl = earlier->second.ttl;
-    ignore_lease = earlier->second.ignore_lease;
+  Write write{std::string(request.value), request.lease, request.ttl,
+              request.ignore_lease && !IsDeleted(request.key)};
+  const auto earlier = FindPut(request.key);
+  if (earlier == puts_.end() || earlier->first != request.key) {
+    puts_.emplace_hint(earlier, request.key, std::move(write));
+    const auto deleted = deleted_keys_.find(request.key);
+    if (deleted != deleted_keys_.end()) deleted_keys_.erase(deleted);
+    return Status::Ok();
   }
-  deleted_keys_.erase(key);
-  puts_.insert_or_assign(std::move(key),
-                         Write{Record::Copy(kv), ttl, ignore_lease});
+  if (request.ignore_lease) {
+    // It keeps what this attempt has given the key, not what the store has.
+    write.lease = earlier->second.lease;
+    if (!write.ttl) write.ttl = earlier->second.ttl;
+    write.ignore_lease = earlier->second.ignore_lease;
+  }
+  earlier->second = std::move(write);
   return Status::Ok();
 }
 
@@ -226,7 +269,7 @@ StatusOr<std::vector<LockSpans::Span>> Attempt::FindLocks(
       // The store can tell faster that a large range has no lease at all.
       const LockSpans::Span all{bounds};
       TxnRequest probe;
-      probe.compare.push_back(KeepsItsKind(all, revision_));
+      probe.compare.push_back(KeepsItsKind(all));
       ASSIGN_OR_RETURN(const TxnResult plain, db_->Txn(probe));
       if (plain.succeeded) return std::vector{all};
     }
@@ -259,90 +302,14 @@ void Attempt::Require(const Compare& condition) {
                        std::string(condition.value)});
 }
 
+void Attempt::NoteRevision(Revision revision) {
+  revision_ = revision;
+  // After a compaction, its view is of the present instead.
+  has_read_ |= !hold_;
+}
+
 void Attempt::NoteRange(const KeyBounds& keys, int64_t count) {
-  read_ranges_.Add(keys);
-  if (count > 0) counted_.emplace_back(keys, count);
-}
-
-std::vector<Compare> Attempt::Requirements() const {
-  std::vector<Compare> compares;
-  for (const Requirement& required : required_) {
-    Compare& compare = compares.emplace_back(required.compare);
-    compare.range = {required.key, required.end};
-    compare.value = required.value;
-  }
-  return compares;
-}
-
-// A Txn may not put a key that it also deletes.
-void Attempt::SplitDeletedRanges() {
-  std::vector<KeyBounds> pieces;
-  for (KeyBounds rest : deleted_ranges_.List()) {
-    for (auto [own, end] = EntriesIn(puts_, rest); own != end; ++own) {
-      if (rest.begin < own->first) pieces.push_back({rest.begin, own->first});
-      rest.begin = KeyAfter(own->first);
-    }
-    if (!rest.empty()) pieces.push_back(std::move(rest));
-  }
-  deleted_pieces_ = std::move(pieces);
-}
-
-TxnRequest Attempt::Request() {
-  TxnRequest txn;
-  txn.compare = Requirements();
-  for (const auto& [key, seen] : read_keys_) {
-    txn.compare.push_back({.range = {.key = key},
-                           .target = CompareTarget::kMod,
-                           .number = seen.value()});
-  }
-  for (const LockSpans::Span& span : cleared_) {
-    txn.compare.push_back(KeepsItsKind(span, revision_));
-  }
-  compared_ranges_ = read_ranges_.List();
-  for (const KeyBounds& range : compared_ranges_) {
-    txn.compare.push_back({.range = range.range(),
-                           .result = CompareResult::kLess,
-                           .target = CompareTarget::kMod,
-                           .number = revision_.value() + 1});
-  }
-  for (const auto& [keys, count] : counted_) {
-    txn.compare.push_back(
-        engine::AtLeast(engine::kKeyCountTarget, keys.range(), count));
-  }
-  SplitDeletedRanges();
-  for (const KeyBounds& range : deleted_pieces_) {
-    txn.success.emplace_back(DeleteRangeRequest{.range = range.range()});
-  }
-  for (const std::string& key : deleted_keys_) {
-    txn.success.emplace_back(DeleteRangeRequest{.range = {.key = key}});
-  }
-  for (const auto& [key, write] : puts_) {
-    txn.success.emplace_back(PutRequest{.key = key,
-                                        .value = write.record->value,
-                                        .lease = write.record->lease,
-                                        .ignore_lease = write.ignore_lease,
-                                        .ttl = write.ttl});
-  }
-  return txn;
-}
-
-Footprint Attempt::FootprintUnder(const std::string& prefix) const {
-  Footprint keys{.revision = revision_};
-  const auto one = [&](const std::string& key) {
-    return KeyBounds{prefix + key, KeyAfter(prefix + key)};
-  };
-  for (const auto& [key, seen] : read_keys_) {
-    if (!read_ranges_.Contains(key)) keys.reads.push_back(one(key));
-  }
-  for (const KeyBounds& range : read_ranges_.List()) {
-    keys.reads.push_back(IntervalUnder(prefix, range));
-  }
-  for (const auto& [key, write] : puts_) keys.writes.push_back(one(key));
-  for (const std::string& key : deleted_keys_) keys.writes.push_back(one(key));
-  for (const KeyBounds& range : deleted_ranges_.List()) {
-    keys.writes.push_back(IntervalUnder(prefix, range));
-  }
-  return keys;
+  if (!keys.empty()) noted_ranges_.emplace_back(keys, count);
 }
 
 }  // namespace strata::api

@@ -1,7 +1,9 @@
 #pragma once
 
+#include <forward_list>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -11,8 +13,10 @@
 
 #include "base/format.h"
 #include "base/status.h"
+#include "engine/store/plain_ops.h"
 #include "library/db/key_intervals.h"
 #include "library/db/txn/footprint.h"
+#include "library/db/txn/local_access.h"
 #include "library/db/txn/lock_spans.h"
 #include "strata/transaction.h"
 
@@ -20,33 +24,58 @@ namespace strata::api {
 
 // One attempt of a Transaction: what it has read, and what it would write.
 //
-// Invariant: all reads are of one revision. The compares of Request() hold only
-// if the same reads would return the same records at the commit, which makes
-// the commit the transaction's place in the serial order. A range needs two
-// kinds: one for the whole range finds new and changed keys, but only a compare
-// of its own, or of the range's count, finds that a key was deleted.
+// Invariant: all reads are of one revision. The commit succeeds only if the
+// same reads would return the same records then, which makes the commit the
+// transaction's place in the serial order. A LocalStore finds any change of a
+// range in its index, which the attempt's view keeps complete. A Txn needs two
+// kinds of compare for a range: one for the whole range finds new and changed
+// keys, but only a compare of its own, or of the range's count, finds that a
+// key was deleted.
 //
-// Used by one thread at a time.
+// Used by one thread at a time. attempt_commit.cc has what a commit needs.
 class Attempt {
  public:
-  // With `hold`, it reads from a view, which may outlast a compaction.
-  Attempt(Db* db, bool hold) : db_(db), hold_(hold) {}
+  struct Options {
+    // It reads from a view, which may outlast a compaction.
+    bool hold = false;
+    // That view has the writes that wait for their sync. Needs a LocalStore.
+    bool sees_withheld = false;
+    Revision revision = {};  // 0: that of the first read
+  };
+  // `local` is null if `db` has no LocalStore. Both outlive this object.
+  Attempt(Db* db, const LocalAccess* local, const Options& options)
+      : db_(db),
+        local_(local),
+        hold_(options.hold),
+        sees_withheld_(options.sees_withheld),
+        has_read_(options.revision != Revision()),
+        revision_(options.revision) {}
+  ~Attempt() { EndIterators(); }
+  Attempt(const Attempt&) = delete;
+  Attempt& operator=(const Attempt&) = delete;
 
   StatusOr<std::optional<Record>> Get(std::string_view key);
   StatusOr<std::vector<Record>> Range(const TransactionRange& request);
+  Iterator NewIterator(const IteratorOptions& options);
   Status Put(const PutRequest& request);
   Status Delete(const KeyRange& range);
   Status DeleteExceptLocks(const KeyRange& range);
   void Require(const Compare& condition);
   // `txn` owns this attempt. It is defined with Db::Revert.
   StatusOr<RevertResult> Revert(Transaction& txn, const RevertOptions& options);
+  // Their later moves fail.
+  void EndIterators();
+
+  // Waits until the Db's own calls can read revision(), and keeps it so. After
+  // an error they fail.
+  Status AwaitDurable();
 
   // For reads that the caller has made by itself, at one revision. `count` is
   // the number of keys in the range, or 0 if each is added with NoteKey.
-  void NoteRevision(Revision revision) { revision_ = revision; }
+  void NoteRevision(Revision revision);
   void NoteRange(const KeyBounds& keys, int64_t count);
   void NoteKey(std::string_view key, Revision mod_revision) {
-    read_keys_.emplace(key, mod_revision);
+    noted_keys_.emplace_back(key, mod_revision);
   }
 
   // A revert puts the value that `key` had at `past`.
@@ -59,66 +88,108 @@ class Attempt {
   Revision revision() const { return revision_; }  // 0 before the first read
   bool outdated() const { return outdated_; }
   bool needs_commit() const { return write_count() > 0 || !required_.empty(); }
-  // Request() has more operations if a deleted range contains a put.
+  // A commit has more operations if a deleted range contains a put.
   size_t write_count() const {
     return puts_.size() + deleted_keys_.size() + deleted_ranges_.size();
   }
 
-  // These borrow from this object.
+  // For a Db without a LocalStore. These borrow from this object.
   TxnRequest Request();
   std::vector<Compare> Requirements() const;
+  // LocalStore::TryCommit, with the reads and the writes added to `commit`.
+  StatusOr<std::optional<WriteResult>> CommitLocally(LocalStore::Commit commit);
   // In the keys of the store in which this one's have `prefix`.
-  Footprint FootprintUnder(const std::string& prefix) const;
+  Footprint FootprintUnder(const std::string& prefix);
 
  private:
+  class Pages;
+  class Source;
   struct Write {
-    Record record;
+    std::string value;
+    LeaseId lease;
     std::optional<Duration> ttl;
     bool ignore_lease;
   };
+  using Puts = std::map<std::string, Write, std::less<>>;
+  // Each with its mod_revision, or 0 if it did not exist.
+  using Keys = std::vector<std::pair<std::string, Revision>>;
   struct Requirement {
     Compare compare;  // its strings are not to be used
     std::string key, end, value;
   };
 
+  // The part of `bounds` that a read in that direction covers up to and
+  // including `key`, and the part that follows.
+  static KeyBounds Through(const KeyBounds& bounds, std::string_view key,
+                           bool reverse);
+  static KeyBounds Beyond(const KeyBounds& bounds, std::string_view key,
+                          bool reverse);
+  // Fails if a span has gained a key of another kind since revision_.
+  Compare KeepsItsKind(const LockSpans::Span& span) const;
+
+  Status OpenView();
+  Status NoteOutdated(Status status);  // returns its argument
   StatusOr<RangeResult> Read(RangeRequest request);
+  StatusOr<std::optional<Record>> ReadKey(std::string_view key);
+  void AddRead(std::string_view key, Revision mod_revision);
   // The first `limit` stored keys or more, without those that were overwritten.
   StatusOr<std::vector<Record>> ReadStored(KeyBounds bounds, int64_t limit,
                                            bool reverse);
+  Puts::iterator FindPut(std::string_view key);  // its lower bound
   std::vector<Record> OwnPuts(const KeyBounds& bounds, int64_t limit,
                               bool reverse) const;
-  bool Overwritten(std::string_view key) const;
+  bool IsDeleted(std::string_view key) const {
+    return deleted_keys_.contains(key) || deleted_ranges_.Contains(key);
+  }
+  bool Overwritten(std::string_view key) const {
+    return puts_.contains(key) || IsDeleted(key);
+  }
   StatusOr<std::vector<LockSpans::Span>> FindLocks(const KeyBounds& bounds);
-  void SplitDeletedRanges();
+
+  void RemoveRepeatedReads();
+  // Makes read_ranges_ complete, and returns them.
+  const std::vector<KeyBounds>& ListReadRanges();
+  // For the noted reads and the cleared spans.
+  void AddOwnCompares(std::vector<Compare>* compares) const;
+  // Calls `visit` with each PlainOp of the commit.
+  template <typename Visit>
+  void ForEachWrite(const Visit& visit);
 
   Db* const db_;
+  const LocalAccess* const local_;
   const bool hold_;
+  bool sees_withheld_;
+  bool has_read_;  // a view must be of revision_
   std::optional<ReadView> view_;
   Revision revision_;
   bool outdated_ = false;
+  std::shared_ptr<Attempt*> for_iterators_;  // points to null once they end
 
-  // The mod_revision of each key that was read; 0 if it did not exist.
-  std::map<std::string, Revision, std::less<>> read_keys_;
+  Keys read_keys_;             // with a LocalStore, none for the keys of ranges
+  size_t distinct_reads_ = 0;  // when repeated ones were last removed
   KeyIntervals read_ranges_;
-  std::vector<std::pair<KeyBounds, int64_t>> counted_;
+  std::forward_list<KeyBounds> passed_;  // by each iterator since its last seek
+  Keys noted_keys_;
+  std::vector<std::pair<KeyBounds, int64_t>> noted_ranges_;
   std::vector<LockSpans::Span> cleared_;  // each must keep its kind
   std::vector<Requirement> required_;
-  std::vector<std::pair<std::string, Revision>> restored_;
+  Keys restored_;
 
   // A put is newer than any deleted range that contains its key. A deleted key
   // is in neither.
-  std::map<std::string, Write, std::less<>> puts_;
+  Puts puts_;
   std::set<std::string, std::less<>> deleted_keys_;
   KeyIntervals deleted_ranges_;
   // Where every stored key is known to be overwritten, so reads skip it.
   KeyIntervals hidden_;
 
-  // The last Request borrows these.
-  std::vector<KeyBounds> compared_ranges_;
+  // A commit borrows these.
+  std::vector<KeyBounds> listed_ranges_;
   std::vector<KeyBounds> deleted_pieces_;
 };
 
-// The open attempt. REQUIRES: `txn` is from Transaction::Begin
+// The open attempt, after its AwaitDurable.
+// REQUIRES: `txn` is from Transaction::Begin
 Attempt& AttemptOf(Transaction& txn);
 
 inline Status TooManyConflicts(int attempts) {
@@ -127,6 +198,14 @@ inline Status TooManyConflicts(int attempts) {
       Format(
           "another writer changed a key that was read in each of {} attempts",
           attempts));
+}
+
+// Returns the entries of a map whose keys are in `bounds`, as two iterators.
+template <typename Map>
+auto EntriesIn(Map& map, const KeyBounds& bounds) {
+  return std::pair(
+      map.lower_bound(bounds.begin),
+      bounds.end.empty() ? map.end() : map.lower_bound(bounds.end));
 }
 
 }  // namespace strata::api

@@ -53,10 +53,7 @@ Status CheckRequirements(Db* db, const Attempt& attempt) {
   if (check.compare.empty()) return Status::Ok();
   ASSIGN_OR_RETURN(const TxnResult result, db->Txn(check));
   if (result.succeeded) return Status::Ok();
-  return FailedPreconditionError(
-             "a condition that the transaction requires does not hold, or a "
-             "lock was lost or belongs to another store; nothing was written")
-      .WithReason(Reason::kRequirementFailed);
+  return RequirementFailedError();
 }
 
 }  // namespace
@@ -69,8 +66,6 @@ bool AllowsOperations(Db* db, size_t count) {
 }
 
 StatusOr<std::optional<WriteResult>> CommitAttempt(Db* db, Attempt* attempt) {
-  ASSIGN_OR_RETURN(const bool purged, attempt->RestoresPurged());
-  if (purged) return std::optional<WriteResult>();
   ASSIGN_OR_RETURN(const TxnResult result, SendAttempt(db, attempt));
   if (result.succeeded)
     return std::optional(

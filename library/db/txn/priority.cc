@@ -47,13 +47,17 @@ std::optional<LeaseStatus> Priority::FindClaim(LeaseId id) const {
   return claim;
 }
 
+bool Priority::MayHaveClaims(Db* db, TurnQueue* queue, Time now) {
+  KnownClaims& known = queue->claims();
+  if (now < known.none_until.load()) return false;
+  if (FindTurnLease(db, kClaimsFlag)) return true;
+  known.none_until = now + kClaimCheckInterval;
+  return false;
+}
+
 std::vector<LeaseId> Priority::PossibleClaims(const Footprint& keys, Time now) {
+  if (!MayHaveClaims(db_, queue_, now)) return {};
   KnownClaims& known = queue_->claims();
-  if (now < known.none_until.load()) return {};
-  if (!FindTurnLease(db_, kClaimsFlag)) {
-    known.none_until = now + kClaimCheckInterval;
-    return {};
-  }
   std::vector<LeaseId> claims = ClaimsAgainst(
       keys.writes, FindTurnLease(db_, kPrefixClaimsFlag).has_value());
   if (claims.size() > kClaimLookupsMax) {

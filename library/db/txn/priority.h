@@ -37,6 +37,9 @@ class Priority {
   Priority(const Priority&) = delete;
   Priority& operator=(const Priority&) = delete;
 
+  // If false, no commit of `db` has to yield now.
+  static bool MayHaveClaims(Db* db, TurnQueue* queue, Time now);
+
   // Call before a commit. Waits for the claims on what it writes.
   Duration Yield(const Footprint& keys);
   // Waits for priority, which then lasts for `patience`. The holder calls it

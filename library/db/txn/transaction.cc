@@ -1,18 +1,17 @@
 #include "strata/transaction.h"
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <new>
 #include <string>
 #include <utility>
 
-#include "base/format.h"
 #include "base/shortage.h"
 #include "base/status.h"
-#include "base/text.h"
 #include "library/db/txn/attempt.h"
 #include "library/db/txn/commit.h"
+#include "library/db/txn/counter.h"
+#include "library/db/txn/local_access.h"
 #include "library/db/txn/outside_writes.h"
 #include "library/db/txn/priority.h"
 #include "library/db/txn/turn_queue.h"
@@ -57,17 +56,22 @@ class Losses {
 //   retrying   -> open        it has the Priority, if it is starving
 //
 // An attempt without writes ends immediately, and so does any error of Commit.
-// A commit whose result is unknown is never repeated.
-class RetryingTransaction : public Transaction {
+// A commit whose result is unknown is never repeated. An exclusive transaction
+// has one attempt, and needs no turn.
+class RetryingTransaction final : public Transaction {
  public:
   RetryingTransaction(Db* db, int attempts_max)
       : db_(db),
         attempts_max_(attempts_max),
+        local_(db),
         queue_(TurnQueue::Of(db, &prefix_)),
         priority_(db, queue_) {
     Open();
   }
-  ~RetryingTransaction() override { End(Revision()); }
+  ~RetryingTransaction() override { End(Revision()).IgnoreError(); }
+
+  // Call at most once, before any other method.
+  Status MakeExclusive();
 
   StatusOr<std::optional<Record>> Get(std::string_view key) override {
     return WhileOpen([&] { return attempt_->Get(key); });
@@ -75,6 +79,12 @@ class RetryingTransaction : public Transaction {
   StatusOr<std::vector<Record>> Range(
       const TransactionRange& request) override {
     return WhileOpen([&] { return attempt_->Range(request); });
+  }
+  // NOLINTNEXTLINE(google-default-arguments): as in Db
+  Iterator NewIterator(const IteratorOptions& options) override {
+    StatusOr<Iterator> iterator =
+        WhileOpen([&] { return StatusOr(attempt_->NewIterator(options)); });
+    return iterator.ok() ? *std::move(iterator) : Iterator(iterator.status());
   }
   void Put(const PutRequest& request) override {
     Buffer([&] { return attempt_->Put(request); });
@@ -119,28 +129,41 @@ class RetryingTransaction : public Transaction {
     if (error_.ok()) error_ = WhileOpen(call);
   }
 
+  const LocalAccess* local() const {
+    return local_.store() != nullptr ? &local_ : nullptr;
+  }
+  // After a conflict it reads the winner's writes, so that both share a sync.
   void Open() {
-    attempt_.emplace(db_, hold_ || queue_->reads_views());
+    attempt_.emplace(
+        db_, local(),
+        Attempt::Options{.hold = hold_ || queue_->reads_views(),
+                         .sees_withheld = attempts_ > 0 && local() != nullptr});
     attempt_id_ = queue_->attempts().Open(/*has_turn=*/attempts_ > 0);
     began_ = queue_->Now();
     phase_ = Phase::kOpen;
   }
-  void End(Revision committed) {
-    phase_ = Phase::kEnded;
+  void CloseAttempt() {
+    if (phase_ != Phase::kOpen) return;
+    attempt_->EndIterators();
     queue_->attempts().Close(attempt_id_);
-    queue_->Leave(&place_, committed);
-    priority_.Release();
+    phase_ = Phase::kCommitting;
   }
+  // Returns once what the attempt has read is durable.
+  Status End(Revision committed);
+  void EnterQueue();
   static Outcome Waiting(Duration pause) {
     return {.kind = Outcome::Kind::kWaiting, .pause = pause};
   }
 
   StatusOr<Outcome> Step();
   StatusOr<Outcome> TryCommit();
+  // Returns nullopt after a conflict.
+  StatusOr<std::optional<Outcome>> Send();
   StatusOr<Outcome> Retry();
 
   Db* const db_;
   const int attempts_max_;
+  const LocalAccess local_;
   std::string prefix_;
   TurnQueue* const queue_;
   TurnQueue::Place place_;
@@ -155,24 +178,58 @@ class RetryingTransaction : public Transaction {
   int attempts_ = 0;  // that have ended
   Time began_{};      // the attempt
   Duration patience_ = kPatienceMin;
+  bool queued_ = false;
+  bool exclusive_ = false;
   bool hold_ = false;  // a compaction has overtaken an attempt
 };
 
+Status RetryingTransaction::MakeExclusive() {
+  if (local() == nullptr) return ExclusiveUnsupportedError();
+  ASSIGN_OR_RETURN(const Revision newest,
+                   local_.store()->BeginExclusive(attempt_id_));
+  exclusive_ = true;
+  attempt_.emplace(db_, local(),
+                   Attempt::Options{.sees_withheld = true, .revision = newest});
+  return Status::Ok();
+}
+
+Status RetryingTransaction::End(Revision committed) {
+  if (phase_ == Phase::kEnded) return Status::Ok();
+  CloseAttempt();
+  phase_ = Phase::kEnded;
+  // All writers wait for this call, so it outlasts a shortage.
+  while (exclusive_ && !db_->closed() &&
+         IsShortage(local_.store()->EndExclusive(attempt_id_))) {
+  }
+  if (queued_) queue_->Leave(&place_, committed);
+  priority_.Release();
+  return committed == Revision() ? attempt_->AwaitDurable() : Status::Ok();
+}
+
+void RetryingTransaction::EnterQueue() {
+  patience_ = std::clamp(2 * (queue_->Now() - began_), kPatienceMin,
+                         Duration(kTurnMax));
+  keys_ = attempt_->FootprintUnder(prefix_);
+  queued_ = true;
+  queue_->Enter(&place_, keys_, patience_);
+}
+
 StatusOr<Transaction::Outcome> RetryingTransaction::Commit(
     Duration timeout) try {
-  const Time called = queue_->Now();
+  std::optional<Time> called;
   while (true) {
     StatusOr<Outcome> outcome = Step();
-    if (!outcome.ok()) End(Revision());
+    if (!outcome.ok()) End(Revision()).IgnoreError();
     if (!outcome.ok() || outcome->kind != Outcome::Kind::kWaiting) {
       return outcome;
     }
-    const Duration waited = queue_->Now() - called;
+    if (!called.has_value()) called = queue_->Now();
+    const Duration waited = queue_->Now() - *called;
     if (waited >= timeout) return outcome;
     queue_->Wait(&place_, std::min(outcome->pause, timeout - waited));
   }
 } catch (const std::bad_alloc&) {
-  End(Revision());
+  End(Revision()).IgnoreError();
   return OutOfMemoryError(Code::kUnavailable);
 }
 
@@ -184,19 +241,51 @@ StatusOr<Transaction::Outcome> RetryingTransaction::Step() {
   if (phase_ == Phase::kRetrying) return Retry();
   if (phase_ == Phase::kCommitting) return TryCommit();
   ++attempts_;
-  if (!attempt_->outdated() && !attempt_->needs_commit()) {
-    End(Revision());
+  CloseAttempt();
+  const bool outdated = attempt_->outdated();
+  if (!outdated && !attempt_->needs_commit()) {
+    RETURN_IF_ERROR(End(Revision()));
     return Outcome{.revision = attempt_->revision(), .unchanged = true};
   }
-  patience_ = std::clamp(2 * (queue_->Now() - began_), kPatienceMin,
-                         Duration(kTurnMax));
-  queue_->attempts().Close(attempt_id_);
-  keys_ = attempt_->FootprintUnder(prefix_);
-  queue_->Enter(&place_, keys_, patience_);
-  phase_ = Phase::kCommitting;
-  if (!attempt_->outdated()) return TryCommit();
-  hold_ = true;
-  return Retry();
+  const bool needs_turn =
+      !exclusive_ && (queued_ || local() == nullptr || !queue_->empty() ||
+                      Priority::MayHaveClaims(db_, queue_, queue_->Now()));
+  if (!outdated && !needs_turn) {
+    ASSIGN_OR_RETURN(const std::optional<Outcome> committed, Send());
+    if (committed.has_value()) return *committed;
+  }
+  if (exclusive_) {
+    return Status(Code::kAborted,
+                  "the exclusive transaction has written nothing, because the "
+                  "store was reopened, or history that it reverts is gone");
+  }
+  EnterQueue();
+  hold_ |= outdated;
+  return !outdated && needs_turn ? TryCommit() : Retry();
+}
+
+StatusOr<std::optional<Transaction::Outcome>> RetryingTransaction::Send() {
+  ASSIGN_OR_RETURN(const bool purged, attempt_->RestoresPurged());
+  std::optional<WriteResult> written;
+  if (!purged && local() == nullptr) {
+    ASSIGN_OR_RETURN(written, CommitAttempt(db_, &*attempt_));
+  } else if (!purged) {
+    LocalStore::Commit commit = {.exclusive = exclusive_ ? attempt_id_ : 0};
+    // The next in line need not wait for this one's sync.
+    if (queued_) {
+      commit.on_applied = [this](Revision revision) {
+        queue_->Leave(&place_, revision);
+      };
+    }
+    ASSIGN_OR_RETURN(written, attempt_->CommitLocally(std::move(commit)));
+  }
+  if (!written.has_value()) {
+    losses_.Add(began_);
+    return std::optional<Outcome>();
+  }
+  RETURN_IF_ERROR(End(written->revision));
+  return std::optional(
+      Outcome{.revision = written->revision, .unchanged = written->unchanged});
 }
 
 StatusOr<Transaction::Outcome> RetryingTransaction::TryCommit() {
@@ -213,14 +302,8 @@ StatusOr<Transaction::Outcome> RetryingTransaction::TryCommit() {
     const Duration pause = priority_.Yield(keys_);
     if (pause > Duration()) return Waiting(pause);
   }
-  ASSIGN_OR_RETURN(const std::optional<WriteResult> committed,
-                   CommitAttempt(db_, &*attempt_));
-  if (committed.has_value()) {
-    End(committed->revision);
-    return Outcome{.revision = committed->revision,
-                   .unchanged = committed->unchanged};
-  }
-  losses_.Add(began_);
+  ASSIGN_OR_RETURN(const std::optional<Outcome> committed, Send());
+  if (committed.has_value()) return *committed;
   if (priority_.held() && losses_.PriorityIsUseless()) priority_.Release();
   return Retry();
 }
@@ -242,7 +325,9 @@ StatusOr<Transaction::Outcome> RetryingTransaction::Retry() {
 }  // namespace
 
 Attempt& AttemptOf(Transaction& txn) {
-  return static_cast<RetryingTransaction&>(txn).current();
+  Attempt& attempt = static_cast<RetryingTransaction&>(txn).current();
+  attempt.AwaitDurable().IgnoreError();
+  return attempt;
 }
 
 }  // namespace api
@@ -253,9 +338,21 @@ StatusOr<std::unique_ptr<Transaction>> Transaction::Begin(
   if (options.attempts_max < 1) {
     return InvalidArgumentError("a transaction needs at least one attempt");
   }
-  return std::make_unique<api::RetryingTransaction>(db, options.attempts_max);
+  auto txn =
+      std::make_unique<api::RetryingTransaction>(db, options.attempts_max);
+  if (options.exclusive) RETURN_IF_ERROR(txn->MakeExclusive());
+  return txn;
 } catch (const std::bad_alloc&) {
   return OutOfMemoryError(Code::kUnavailable);
+}
+
+// NOLINTNEXTLINE(google-default-arguments): as in Db
+Iterator Transaction::NewIterator(const IteratorOptions& /*options*/) {
+  return Iterator(UnimplementedError("this Transaction lacks NewIterator"));
+}
+
+void Transaction::DeleteWithin(const IteratorOptions& bounds) {
+  DeleteRange(KeyBounds::Of(bounds).range());
 }
 
 Status Transaction::DeleteExceptLocks(const KeyRange& /*range*/) {
@@ -281,23 +378,11 @@ OutsideTransaction::~OutsideTransaction() {
 StatusOr<int64_t> Transaction::Increment(std::string_view key, int64_t delta,
                                          std::optional<Duration> ttl) try {
   ASSIGN_OR_RETURN(const std::optional<Record> now, Get(key));
-  int64_t number = 0;
-  if (now.has_value()) {
-    const std::string_view text = (*now)->value;
-    const char* const end = text.data() + text.size();
-    const auto [stop, error] = std::from_chars(text.data(), end, number);
-    if (error != std::errc() || stop != end) {
-      return FailedPreconditionError(Format(
-          "cannot increment {}: its value is not a decimal integer of 64 bits",
-          QuotedShort(key)));
-    }
-    ttl.reset();
-  }
-  if (__builtin_add_overflow(number, delta, &number)) {
-    return OutOfRangeError(
-        Format("cannot increment {}: the result does not fit into 64 bits",
-               QuotedShort(key)));
-  }
+  ASSIGN_OR_RETURN(
+      const int64_t number,
+      api::AddToCounter(key, now ? std::optional((*now)->value) : std::nullopt,
+                        delta));
+  if (now.has_value()) ttl.reset();
   // ignore_lease is an error for a key that does not exist.
   Put({.key = key,
        .value = std::to_string(number),

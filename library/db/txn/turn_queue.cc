@@ -130,6 +130,7 @@ void TurnQueue::Enter(Place* place, const Footprint& keys, Duration patience) {
     place->expiry_ = expiries_.emplace(Time::max(), place);
     place->following_ = followers_.insert(follower.extract(follower.begin()));
     place->number_ = ++last_number_;
+    ++places_;
   }
   Unindex(place);
   const auto add = [place](const std::vector<KeyBounds>& intervals,
@@ -200,6 +201,7 @@ void TurnQueue::Leave(Place* place, Revision committed) {
   Unindex(place);
   UpdateFollowers(place, Now());
   place->number_ = 0;
+  --places_;
 }
 
 }  // namespace api

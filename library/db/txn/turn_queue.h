@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -21,7 +22,8 @@ namespace strata::api {
 // is only about fairness: the compares of each commit keep the data right.
 //
 // A transaction enters at its first commit, and keeps its place through its
-// retries. It is *blocked* while an earlier one conflicts with it, unless that
+// retries. While the queue is empty, one with a LocalStore enters only after a
+// conflict. It is *blocked* while an earlier one conflicts with it, unless that
 // one has *expired*: it has not been blocked, and has not called for longer
 // than its patience. So the oldest is never blocked, no later one overtakes it,
 // and a caller that hangs, or that waits for a later transaction, delays the
@@ -81,6 +83,9 @@ class TurnQueue {
 
   Time Now() const { return clock_->Now(); }
 
+  // Whether no transaction has a place. The answer may be outdated.
+  bool empty() const { return places_.load(std::memory_order_relaxed) == 0; }
+
   // Adds `place` at the end, or updates it where it is.
   void Enter(Place* place, const Footprint& keys, Duration patience);
   Turn Poll(Place* place);
@@ -115,6 +120,7 @@ class TurnQueue {
   KnownClaims claims_;
   OpenAttempts attempts_;
   bool reads_views_ = false;
+  std::atomic<size_t> places_ = 0;
   Mutex mutex_;
   uint64_t last_number_ GUARDED_BY(mutex_) = 0;
   Lines readers_ GUARDED_BY(mutex_);

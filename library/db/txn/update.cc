@@ -5,6 +5,9 @@
 #include "base/shortage.h"
 #include "base/status.h"
 #include "library/db/txn/attempt.h"
+#include "library/db/txn/local_access.h"
+#include "library/db/txn/priority.h"
+#include "library/db/txn/turn_queue.h"
 #include "strata/db.h"
 #include "strata/transaction.h"
 
@@ -38,6 +41,16 @@ StatusOr<Revision> Db::Update(std::string_view key, const Edit& edit,
 
 StatusOr<int64_t> Db::Increment(std::string_view key, int64_t delta,
                                 std::optional<Duration> ttl) try {
+  if (const api::LocalAccess local(this); local.store() != nullptr) {
+    // It must not overtake a transaction that waits for its turn.
+    std::string prefix;
+    api::TurnQueue* const queue = api::TurnQueue::Of(this, &prefix);
+    if (queue->empty() &&
+        !api::Priority::MayHaveClaims(this, queue, queue->Now())) {
+      ASSIGN_OR_RETURN(const auto added, local.TryAdd(key, delta, ttl));
+      if (added.has_value()) return *added;
+    }
+  }
   int64_t sum = 0;
   const auto body = [&](Transaction& txn) -> Status {
     ASSIGN_OR_RETURN(sum, txn.Increment(key, delta, ttl));

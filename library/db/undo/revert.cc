@@ -447,6 +447,7 @@ StatusOr<RevertResult> api::Attempt::Revert(Transaction& txn,
         "a revert in a transaction takes no `confirm`; check its result, and "
         "return an error from the transaction to discard it");
   }
+  RETURN_IF_ERROR(AwaitDurable());
   ASSIGN_OR_RETURN(const auto revisions,
                    undo::ReadRevisions(db_, options, revision_));
   if (revision_ != Revision() && !revisions.empty() &&
@@ -460,6 +461,7 @@ StatusOr<RevertResult> api::Attempt::Revert(Transaction& txn,
 }
 
 StatusOr<bool> api::Attempt::RestoresPurged() const {
+  if (restored_.empty()) return false;
   undo::PurgeCheck purges(db_, revision_);
   for (const auto& [key, past] : restored_) {
     const Status known = purges.Check(key, past);

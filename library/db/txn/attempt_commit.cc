@@ -1,0 +1,165 @@
+// The methods of Attempt that describe it to a store, or to a TurnQueue.
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/store/own_compares.h"
+#include "library/db/txn/attempt.h"
+
+namespace strata::api {
+namespace {
+
+KeyBounds IntervalUnder(const std::string& prefix, const KeyBounds& keys) {
+  KeyBounds stored = KeyBounds::OfPrefix(prefix);
+  stored.begin = prefix + keys.begin;
+  if (!keys.end.empty()) stored.end = prefix + keys.end;
+  return stored;
+}
+
+Compare HasRevision(std::string_view key, Revision mod_revision) {
+  return {.range = {.key = key},
+          .target = CompareTarget::kMod,
+          .number = mod_revision.value()};
+}
+
+Compare HasNoPutAfter(const KeyBounds& keys, Revision revision) {
+  return {.range = keys.range(),
+          .result = CompareResult::kLess,
+          .target = CompareTarget::kMod,
+          .number = revision.value() + 1};
+}
+
+}  // namespace
+
+std::vector<Compare> Attempt::Requirements() const {
+  std::vector<Compare> compares;
+  for (const Requirement& required : required_) {
+    Compare& compare = compares.emplace_back(required.compare);
+    compare.range = {required.key, required.end};
+    compare.value = required.value;
+  }
+  return compares;
+}
+
+const std::vector<KeyBounds>& Attempt::ListReadRanges() {
+  for (const KeyBounds& passed : passed_) read_ranges_.Add(passed);
+  listed_ranges_ = read_ranges_.List();
+  return listed_ranges_;
+}
+
+void Attempt::AddOwnCompares(std::vector<Compare>* compares) const {
+  for (const auto& [key, seen] : noted_keys_) {
+    compares->push_back(HasRevision(key, seen));
+  }
+  for (const LockSpans::Span& span : cleared_) {
+    compares->push_back(KeepsItsKind(span));
+  }
+  for (const auto& [keys, count] : noted_ranges_) {
+    compares->push_back(HasNoPutAfter(keys, revision_));
+    if (count == 0) continue;
+    compares->push_back(
+        engine::AtLeast(engine::kKeyCountTarget, keys.range(), count));
+  }
+}
+
+// A write may not put a key that it also deletes, so ranges are split.
+template <typename Visit>
+void Attempt::ForEachWrite(const Visit& visit) {
+  deleted_pieces_.clear();
+  for (KeyBounds rest : deleted_ranges_.List()) {
+    for (auto [own, end] = EntriesIn(puts_, rest); own != end; ++own) {
+      if (rest.begin < own->first)
+        deleted_pieces_.push_back({rest.begin, own->first});
+      rest.begin = KeyAfter(own->first);
+    }
+    if (!rest.empty()) deleted_pieces_.push_back(std::move(rest));
+  }
+  for (const KeyBounds& keys : deleted_pieces_) {
+    visit(engine::PlainOp::Delete(keys.range()));
+  }
+  for (const std::string& key : deleted_keys_) {
+    visit(engine::PlainOp::Delete({.key = key}));
+  }
+  for (const auto& [key, write] : puts_) {
+    visit(engine::PlainOp{.key = key,
+                          .value = write.value,
+                          .lease = write.lease,
+                          .ignore_lease = write.ignore_lease,
+                          .ttl = write.ttl});
+  }
+}
+
+TxnRequest Attempt::Request() {
+  TxnRequest txn;
+  txn.compare = Requirements();
+  RemoveRepeatedReads();
+  for (const auto& [key, seen] : read_keys_) {
+    txn.compare.push_back(HasRevision(key, seen));
+  }
+  for (const KeyBounds& keys : ListReadRanges()) {
+    txn.compare.push_back(HasNoPutAfter(keys, revision_));
+  }
+  AddOwnCompares(&txn.compare);
+  ForEachWrite(
+      [&](const engine::PlainOp& op) { txn.success.push_back(op.request()); });
+  return txn;
+}
+
+StatusOr<std::optional<WriteResult>> Attempt::CommitLocally(
+    LocalStore::Commit commit) {
+  LocalAccess::StoredKeys stored(*local_);
+  std::vector<engine::ReadSet::Key> keys;
+  keys.reserve(read_keys_.size());
+  for (const auto& [key, seen] : read_keys_)
+    keys.push_back({stored(key), seen});
+  std::vector<KeyRange> ranges;
+  for (const KeyBounds& each : ListReadRanges()) {
+    ranges.push_back(stored(each.range()));
+  }
+  std::vector<Compare> compares = Requirements();
+  AddOwnCompares(&compares);
+  for (Compare& compare : compares) compare.range = stored(compare.range);
+
+  constexpr size_t kUsualBytes = 512;
+  std::string ops;
+  ops.reserve(kUsualBytes);
+  ForEachWrite([&](engine::PlainOp op) {
+    const KeyRange range = stored(op.range());
+    op.key = range.key;
+    if (op.deletes) op.value = range.end;
+    engine::AppendOp(&ops, op);
+  });
+  commit.required = std::span(compares).first(required_.size());
+  commit.reads = {revision_, keys, ranges,
+                  std::span(compares).subspan(required_.size())};
+  commit.ops = ops;
+  commit.writes = write_count();
+  return local_->TryCommit(commit);
+}
+
+Footprint Attempt::FootprintUnder(const std::string& prefix) {
+  Footprint keys{.revision = revision_};
+  const auto one = [&](const std::string& key) {
+    return KeyBounds{prefix + key, KeyAfter(prefix + key)};
+  };
+  KeyIntervals ranges;
+  for (const KeyBounds& range : ListReadRanges()) ranges.Add(range);
+  for (const auto& [range, count] : noted_ranges_) ranges.Add(range);
+  RemoveRepeatedReads();
+  for (const Keys* read : {&read_keys_, &noted_keys_}) {
+    for (const auto& [key, seen] : *read) {
+      if (!ranges.Contains(key)) keys.reads.push_back(one(key));
+    }
+  }
+  for (const KeyBounds& range : ranges.List()) {
+    keys.reads.push_back(IntervalUnder(prefix, range));
+  }
+  for (const auto& [key, write] : puts_) keys.writes.push_back(one(key));
+  for (const std::string& key : deleted_keys_) keys.writes.push_back(one(key));
+  for (const KeyBounds& range : deleted_ranges_.List()) {
+    keys.writes.push_back(IntervalUnder(prefix, range));
+  }
+  return keys;
+}
+
+}  // namespace strata::api

@@ -1,0 +1,81 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "base/status.h"
+#include "engine/store/read_set.h"
+#include "strata/record.h"
+#include "strata/write_batch.h"
+
+namespace strata::api {
+
+// Set while a transaction calls Db::NewView, so that the view may have writes
+// that still wait for their sync. It passes through the wrappers of a Db.
+inline thread_local bool views_see_withheld = false;
+
+// What a store that is not replicated offers to transactions: it checks their
+// reads in the writers' turn, and logs only their writes. Its keys are the
+// stored ones, and a write's author is current_author. Thread-safe.
+class LocalStore {
+ public:
+  struct Commit {
+    engine::ReadSet reads = {};
+    // If one of these is false, the error is Reason::kRequirementFailed.
+    std::span<const Compare> required = {};
+    std::string_view ops = {};  // as for engine::Store::Write, and may be empty
+    // For max_txn_ops. A range counts once, even if `ops` has it in parts.
+    uint64_t writes = 0;
+    uint64_t exclusive = 0;  // the argument of BeginExclusive, if any
+    // May be called, on any thread, when the next attempt can read the writes.
+    // It must not block.
+    std::function<void(Revision)> on_applied = nullptr;
+  };
+  struct Addition {
+    std::string_view key = {};
+    std::string_view name = {};  // of the key, in errors
+    int64_t delta = 0;
+    std::optional<Duration> ttl = std::nullopt;
+  };
+
+  // Reads at `*at`. If that is 0, sets it to the current revision.
+  virtual StatusOr<std::optional<Record>> ReadAt(std::string_view key,
+                                                 Revision* at) = 0;
+  // Returns nullopt after a conflict. Any other result is returned only when
+  // the writes, and all that came before them, are as durable as any write.
+  virtual StatusOr<std::optional<WriteResult>> TryCommit(
+      const Commit& commit) = 0;
+  // Db::Increment as one step. Nullopt, without any effect, if it has to be a
+  // transaction this time.
+  virtual StatusOr<std::optional<int64_t>> TryAdd(const Addition& addition) = 0;
+  // Waits until ordinary reads see `revision`, which a view has seen early.
+  virtual Status AwaitDurable(Revision revision) = 0;
+
+  // Holds back all other changes of keys until EndExclusive, which may be
+  // repeated. TryCommit may end it too. Returns the newest revision, which may
+  // be withheld. `attempt` is as in current_attempt.
+  virtual StatusOr<Revision> BeginExclusive(uint64_t attempt) = 0;
+  virtual Status EndExclusive(uint64_t attempt) = 0;
+
+ protected:
+  ~LocalStore() = default;
+};
+
+inline Status RequirementFailedError() {
+  return FailedPreconditionError(
+             "a condition that the transaction requires does not hold, or a "
+             "lock was lost or belongs to another store; nothing was written")
+      .WithReason(Reason::kRequirementFailed);
+}
+
+inline Status ExclusiveUnsupportedError() {
+  return UnimplementedError(
+      "an exclusive transaction needs a writable store from Db::Open that is "
+      "neither replicated nor shared; use an ordinary transaction, whose "
+      "function may be repeated");
+}
+
+}  // namespace strata::api
