@@ -12,6 +12,7 @@
 #include "base/testing/fake_env.h"
 #include "strata/bulk_loader.h"
 #include "strata/db.h"
+#include "strata/prefixed.h"
 #include "strata/repair.h"
 
 // Sorted loads, which the store writes to its files without the log.
@@ -89,7 +90,7 @@ TEST_F(SortedLoadTest, WatchersAndHistorySeeEachBatchThatTheLogLacks) {
   const std::string old = "p/" + SortedKey(5000);
   CHECK_OK(db->Put({.key = old, .value = "old", .lease = lease}));
   const auto watch = db->Watch({.range = {"p/", "p0"}}).value();
-  const auto prefixed = db->Prefixed("p/");
+  const auto prefixed = Prefixed(db.get(), "p/");
   const auto authored = prefixed->By("importer");
   EXPECT_EQ(LoadSorted(authored.get()), Revision(2 + 50));
   EXPECT_FALSE(LogHas(kLoadPuts - 1));

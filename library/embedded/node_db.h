@@ -111,6 +111,7 @@ class NodeDb : public StoreDb<NodeDb>, public api::LocalStore {
                                          Revision* at) override;
   StatusOr<std::optional<WriteResult>> TryCommit(const Commit& commit) override;
   StatusOr<std::optional<int64_t>> TryAdd(const Addition& addition) override;
+  StatusOr<bool> TryLoad(const Piece& piece) override;
   Status AwaitDurable(Revision revision) override;
   StatusOr<Revision> BeginExclusive(uint64_t attempt) override;
   Status EndExclusive(uint64_t attempt) override;

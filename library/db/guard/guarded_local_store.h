@@ -27,6 +27,9 @@ class GuardedLocalStore final : public LocalStore {
   StatusOr<std::optional<int64_t>> TryAdd(const Addition& addition) override {
     return Run(CallKind::kWrite, &LocalStore::TryAdd, addition);
   }
+  StatusOr<bool> TryLoad(const Piece& piece) override {
+    return Run(CallKind::kWrite, &LocalStore::TryLoad, piece);
+  }
   Status AwaitDurable(Revision revision) override {
     return Run(CallKind::kRead, &LocalStore::AwaitDurable, revision);
   }

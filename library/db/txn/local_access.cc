@@ -38,6 +38,13 @@ StatusOr<std::optional<int64_t>> LocalAccess::TryAdd(
   return store_->TryAdd({StoredKeys(*this)(key), key, delta, ttl});
 }
 
+StatusOr<bool> LocalAccess::TryLoad(LocalStore::Piece piece) const {
+  RETURN_IF_ERROR(AdmitWrite());
+  const AuthorScope author(inner_.author);
+  piece.puts.prefix = inner_.prefix;
+  return store_->TryLoad(piece);
+}
+
 StatusOr<std::optional<WriteResult>> LocalAccess::TryCommit(
     const LocalStore::Commit& commit) const {
   if (!commit.ops.empty()) RETURN_IF_ERROR(AdmitWrite());

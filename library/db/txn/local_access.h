@@ -29,6 +29,7 @@ class LocalAccess {
                                          Revision* at) const;
   StatusOr<std::optional<int64_t>> TryAdd(std::string_view key, int64_t delta,
                                           std::optional<Duration> ttl) const;
+  StatusOr<bool> TryLoad(LocalStore::Piece piece) const;
   // `commit` has the stored keys.
   StatusOr<std::optional<WriteResult>> TryCommit(
       const LocalStore::Commit& commit) const;

@@ -8,6 +8,7 @@
 
 #include "base/status.h"
 #include "engine/store/read_set.h"
+#include "engine/store/sorted_puts.h"
 #include "strata/record.h"
 #include "strata/write_batch.h"
 
@@ -40,6 +41,10 @@ class LocalStore {
     int64_t delta = 0;
     std::optional<Duration> ttl = std::nullopt;
   };
+  struct Piece {
+    engine::SortedPuts puts = {};
+    uint64_t batch_puts = 0;  // of its largest batch
+  };
 
   // Reads at `*at`. If that is 0, sets it to the current revision.
   virtual StatusOr<std::optional<Record>> ReadAt(std::string_view key,
@@ -51,6 +56,10 @@ class LocalStore {
   // Db::Increment as one step. Nullopt, without any effect, if it has to be a
   // transaction this time.
   virtual StatusOr<std::optional<int64_t>> TryAdd(const Addition& addition) = 0;
+  // Writes a piece of a BulkLoader past the log. False, without any effect, if
+  // its batches have to go through Db::Write. A piece without batches only asks
+  // whether the store takes any.
+  virtual StatusOr<bool> TryLoad(const Piece& piece) = 0;
   // Waits until ordinary reads see `revision`, which a view has seen early.
   virtual Status AwaitDurable(Revision revision) = 0;
 
