@@ -8,13 +8,64 @@
 #include <utility>
 #include <vector>
 
+#include "base/mutex.h"
+
 namespace strata::engine {
+
+struct ArenaBlock {
+  std::unique_ptr<char[]> data;
+  size_t bytes = 0;
+};
+
+// Passes the blocks of one arena on to the next, because the first touch of new
+// memory costs more than filling it. Holds only those of the arena that ended
+// last, so a small one releases the rest. Thread-safe.
+class SpareBlocks {
+ public:
+  // A block of `bytes` or a little more; without data if there is none.
+  ArenaBlock Take(size_t bytes) {
+    const MutexLock lock(&mutex_);
+    const auto fit = std::ranges::find_if(blocks_, [bytes](const auto& block) {
+      return block.bytes >= bytes && block.bytes <= bytes + bytes / 4;
+    });
+    if (fit == blocks_.end()) return {};
+    std::swap(*fit, blocks_.back());
+    ArenaBlock block = std::move(blocks_.back());
+    blocks_.pop_back();
+    return block;
+  }
+
+  void Replace(std::vector<ArenaBlock> blocks) {
+    size_t kept = 0;
+    std::erase_if(blocks, [&kept](const ArenaBlock& block) {
+      return (kept += block.bytes) > kMostBytes;
+    });
+    const MutexLock lock(&mutex_);
+    blocks_.swap(blocks);
+  }
+
+ private:
+  static constexpr size_t kMostBytes = 20 << 20;  // a full memtable
+
+  Mutex mutex_;
+  std::vector<ArenaBlock> blocks_ GUARDED_BY(mutex_);
+};
 
 // Allocates bytes that never move, and frees them all together when it is
 // destroyed. Costs one allocation per block, and none per item. Used by one
 // thread; any thread may read the bytes that it returned.
 class Arena {
  public:
+  Arena() = default;
+  // `spares` may be null.
+  explicit Arena(std::shared_ptr<SpareBlocks> spares)
+      : spares_(std::move(spares)) {}
+  ~Arena() {
+    if (spares_ != nullptr) spares_->Replace(std::move(full_));
+  }
+  Arena(Arena&&) = default;
+  Arena& operator=(Arena&&) = default;
+
   char* Allocate(size_t bytes) {
     if (bytes > free_bytes_) [[unlikely]] {
       return AllocateBlock(bytes);
@@ -35,8 +86,8 @@ class Arena {
   // Frees all bytes, but keeps one block for reuse.
   void Clear() {
     full_.clear();
-    free_ = open_.get();
-    free_bytes_ = open_ == nullptr ? 0 : open_bytes_;
+    free_ = open_.data.get();
+    free_bytes_ = free_ == nullptr ? 0 : open_.bytes;
   }
 
  private:
@@ -45,25 +96,32 @@ class Arena {
 
   // A request larger than a block gets its own, and the open block stays.
   [[gnu::noinline]] char* AllocateBlock(size_t bytes) {
-    const size_t size = std::max(bytes, next_bytes_);
-    auto block = std::make_unique_for_overwrite<char[]>(size);
-    char* const data = block.get();
+    ArenaBlock block = NewBlock(std::max(bytes, next_bytes_));
+    char* const data = block.data.get();
     if (bytes >= next_bytes_) {
       full_.push_back(std::move(block));
       return data;
     }
-    if (open_ != nullptr) full_.push_back(std::move(open_));
+    if (open_.data != nullptr) full_.push_back(std::move(open_));
     open_ = std::move(block);
-    open_bytes_ = size;
     free_ = data + bytes;
-    free_bytes_ = size - bytes;
+    free_bytes_ = open_.bytes - bytes;
     next_bytes_ = std::min(2 * next_bytes_, kBlockBytes);
     return data;
   }
 
-  std::vector<std::unique_ptr<char[]>> full_;
-  std::unique_ptr<char[]> open_;
-  size_t open_bytes_ = 0;
+  // The sizes are rounded, so that a block fits the next value like its own.
+  ArenaBlock NewBlock(size_t bytes) {
+    if (spares_ != nullptr) {
+      bytes = (bytes + kFirstBlockBytes - 1) & ~(kFirstBlockBytes - 1);
+      if (ArenaBlock spare = spares_->Take(bytes); spare.data) return spare;
+    }
+    return {std::make_unique_for_overwrite<char[]>(bytes), bytes};
+  }
+
+  std::shared_ptr<SpareBlocks> spares_;
+  std::vector<ArenaBlock> full_;
+  ArenaBlock open_;
   char* free_ = nullptr;  // in the open block
   size_t free_bytes_ = 0;
   size_t next_bytes_ = kFirstBlockBytes;

@@ -39,17 +39,15 @@ std::string_view TableName(Table table) {
   return "";
 }
 
-void Batch::Put(Table table, std::string_view key, std::string_view value) {
-  PutBorrowed(table, key, arena_.Copy(value));
-}
-
-void Batch::PutBorrowed(Table table, std::string_view key,
-                        std::string_view value) {
-  changes_.push_back({table, false, arena_.Copy(key), value});
-}
-
 void Batch::Erase(Table table, std::string_view key) {
   changes_.push_back({table, true, arena_.Copy(key), {}});
+}
+
+void Batch::Append(const Batch& other) {
+  for (const Change& change : other.changes_) {
+    changes_.push_back({change.table, change.erase, arena_.Copy(change.key),
+                        arena_.Copy(change.value)});
+  }
 }
 
 // For backends that keep no free space.
@@ -84,13 +82,7 @@ Status Backend::WriteParts(const Parts& next) {
   Batch all, part;
   for (bool more = true; more; part.Clear()) {
     ASSIGN_OR_RETURN(more, next(&part));
-    for (const Batch::Change& change : part.changes()) {
-      if (change.erase) {
-        all.Erase(change.table, change.key);
-      } else {
-        all.Put(change.table, change.key, change.value);
-      }
-    }
+    all.Append(part);
   }
   return Write(all);
 }

@@ -61,10 +61,16 @@ class Batch {
     std::string_view value;
   };
 
-  void Put(Table table, std::string_view key, std::string_view value);
+  void Put(Table table, std::string_view key, std::string_view value) {
+    PutBorrowed(table, key, arena_.Copy(value));
+  }
   // As Put, but `value` is not copied: it must outlive the batch.
-  void PutBorrowed(Table table, std::string_view key, std::string_view value);
+  void PutBorrowed(Table table, std::string_view key, std::string_view value) {
+    changes_.emplace_back(table, false, arena_.Copy(key), value);
+  }
   void Erase(Table table, std::string_view key);  // a missing key is fine
+  // Copies the changes of `other`, with their bytes.
+  void Append(const Batch& other);
   const std::vector<Change>& changes() const { return changes_; }
   bool empty() const { return changes_.empty(); }
   // Keeps memory for the next changes.
@@ -189,11 +195,13 @@ class Backend {
   virtual Status Write(const Batch& batch) = 0;
   // One Write of all the changes that `next` supplies. It fills the empty
   // `part`, which may borrow until its next call, and returns whether more
-  // follow. After its error nothing has changed, and the backend is usable. If
-  // the key table's rows are appended in ascending order, a B+tree holds few
-  // parts in memory.
+  // follow. After its error, or a part that fails CheckBatch(), nothing has
+  // changed, and the backend is usable. It may read the backend, but not write.
   using Parts = std::function<StatusOr<bool>(Batch* part)>;
   virtual Status WriteParts(const Parts& next);
+  // Whether WriteParts needs memory for only a few parts, provided that the key
+  // table's rows ascend. Otherwise it copies all of them.
+  virtual bool streams_parts() const { return false; }
   virtual Status Sync() = 0;
 
   // Walks everything and reports each fault found (as text naming the place) to

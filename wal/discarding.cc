@@ -12,6 +12,7 @@ class DiscardingWal final : public Wal {
  public:
   void Append(std::span<const raft::Entry>, const raft::HardState&) override {}
   void AppendEncoded(LogIndex, Term, std::string_view) override {}
+  void AppendBorrowed(const raft::Entry&) override {}
   void AppendHardState(const raft::HardState&) override {}
   void AppendSnapshot(const WalSnapshot&) override {}
   uint64_t PendingBytes() const override { return 0; }

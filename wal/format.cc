@@ -44,15 +44,20 @@ inline char* StoreFrameHead(char* out, RecordType type, uint32_t crc,
   return at;
 }
 
+void AppendPadded(std::string* out, std::string_view head,
+                  std::string_view data) {
+  const size_t end = out->size() + RoundUpTo8(head.size() + data.size());
+  // One allocation at most, so that a failure leaves no part of a record.
+  if (end > out->capacity()) out->reserve(std::max(end, 2 * out->capacity()));
+  out->append(head).append(data).resize(end);
+}
+
 void AppendFrame(std::string* out, RecordType type, uint32_t crc,
                  std::string_view data, uint32_t sync_mark = 0) {
   char head[kMaxFrameHeadBytes];
   const char* const at =
       StoreFrameHead(head, type, crc, data.size(), sync_mark);
-  const size_t end = out->size() + RoundUpTo8(at - head + data.size());
-  // One allocation at most, so that a failure leaves no part of a record.
-  if (end > out->capacity()) out->reserve(std::max(end, 2 * out->capacity()));
-  out->append(head, at - head).append(data).resize(end);
+  AppendPadded(out, {head, at}, data);
 }
 
 // The start of an entry record whose checksum is 0: a body of 8,192 bytes, of
@@ -151,17 +156,25 @@ void AppendRecord(std::string* out, RecordType type, std::string_view data,
   AppendFrame(out, type, *crc, data, sync_mark);
 }
 
+void AppendEntryRecord(std::string* out, const raft::Entry& entry,
+                       uint32_t* crc, uint32_t sync_mark) {
+  const EntryRecordHead head(entry, *crc, sync_mark);
+  AppendPadded(out, head.bytes(), entry.data);
+  *crc = head.crc();
+}
+
 void AppendCrcRecord(std::string* out, uint32_t crc) {
   AppendFrame(out, RecordType::kCrc, crc, {});
 }
 
-EntryRecordHead::EntryRecordHead(const raft::Entry& entry, uint32_t crc) {
+EntryRecordHead::EntryRecordHead(const raft::Entry& entry, uint32_t crc,
+                                 uint32_t sync_mark) {
   char head[raft::kMaxEntryHeadBytes] = {};
   static_assert(kMaxFrameHeadBytes + sizeof head <= sizeof bytes_);
   const size_t head_bytes = raft::StoreEntryHead(head, entry) - head;
   crc_ = crc32c::Extend(crc32c::Extend(crc, {head, head_bytes}), entry.data);
   char* const at = StoreFrameHead(bytes_.data(), RecordType::kEntry, crc_,
-                                  head_bytes + entry.data.size());
+                                  head_bytes + entry.data.size(), sync_mark);
   std::memcpy(at, head, sizeof head);
   size_ = at - bytes_.data() + head_bytes;
   record_bytes_ = RoundUpTo8(size_ + entry.data.size());

@@ -48,6 +48,9 @@ bool HasSyncMark(std::string_view segment, uint64_t sequence, uint64_t offset);
 // to grow `out`.
 void AppendRecord(std::string* out, RecordType type, std::string_view data,
                   uint32_t* crc, uint32_t sync_mark = 0);
+// The same for an entry, which is not encoded first.
+void AppendEntryRecord(std::string* out, const raft::Entry& entry,
+                       uint32_t* crc, uint32_t sync_mark);
 // The record that starts a segment.
 void AppendCrcRecord(std::string* out, uint32_t crc);
 
@@ -55,8 +58,9 @@ void AppendCrcRecord(std::string* out, uint32_t crc);
 // data from where it is. Only the padding of zeros follows the data.
 class EntryRecordHead {
  public:
-  // `crc` is the checksum before the record.
-  EntryRecordHead(const raft::Entry& entry, uint32_t crc);
+  // `crc` is the checksum before the record; `sync_mark` as in AppendRecord.
+  EntryRecordHead(const raft::Entry& entry, uint32_t crc,
+                  uint32_t sync_mark = 0);
 
   std::string_view bytes() const { return {bytes_.data(), size_}; }
   uint64_t record_bytes() const { return record_bytes_; }

@@ -147,6 +147,9 @@ class Wal {
   // As above for an entry already encoded as raftpb.Entry: no second copy.
   virtual void AppendEncoded(LogIndex index, Term term,
                              std::string_view entry) = 0;
+  // As above, but a large entry that begins a batch is written from where it
+  // is. So `entry` must stay unchanged until the next Sync or Write returns.
+  virtual void AppendBorrowed(const raft::Entry& entry) = 0;
   virtual void AppendHardState(const raft::HardState& hard_state) = 0;
   // Records that a `.snap` file for this point is durable.
   virtual void AppendSnapshot(const WalSnapshot& snapshot) = 0;

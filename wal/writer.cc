@@ -16,6 +16,7 @@ namespace {
 constexpr uint64_t kShortSegmentShare = 16;
 constexpr uint64_t kLeastShortSegmentBytes = 64 << 10;
 constexpr uint64_t kAllocationsPerShortSegment = 4;
+constexpr uint64_t kBesidesData = 64;  // in a record
 constexpr uint64_t kKeptBufferBytes = 4 * limits::kMaxLogBatchBytes;
 // Enough to delete and compact the keys of a small store on a full disk.
 constexpr uint64_t kLeastNextSegmentBytes = 256 << 10;
@@ -143,29 +144,39 @@ uint32_t Writer::MarkAtEnd() const {
 }
 
 void Writer::Gather(RecordType type, std::string_view data) {
-  constexpr uint64_t kBesidesData = 64;
   CHECK_LT(data.size() + kBesidesData, kMaxBodyBytes);
-  AppendRecord(&pending_, type, data, &gathered_.crc,
-               pending_.empty() ? MarkAtEnd() : 0);
+  AppendRecord(&pending_, type, data, &gathered_.crc, NextMark());
+}
+
+void Writer::CountEntry(LogIndex index, Term term, uint64_t bytes) {
+  CHECK(index <= gathered_.last_index + 1 && index > LogIndex(0))
+      << "entry " << index << " after " << gathered_.last_index;
+  CHECK(term > Term(0)) << "entry " << index;
+  CHECK_LT(bytes + raft::kMaxEntryHeadBytes + kBesidesData, kMaxBodyBytes);
+  gathered_.last_index = index;
+  zeros_.CountEntry();
 }
 
 void Writer::Append(std::span<const raft::Entry> entries,
                     const raft::HardState& hard_state) {
   for (const raft::Entry& entry : entries) {
-    scratch_.clear();
-    raft::AppendEntry(&scratch_, entry);
-    AppendEncoded(entry.index, entry.term, scratch_);
+    CountEntry(entry.index, entry.term, entry.data.size());
+    AppendEntryRecord(&pending_, entry, &gathered_.crc, NextMark());
   }
   AppendHardState(hard_state);
 }
 
 void Writer::AppendEncoded(LogIndex index, Term term, std::string_view entry) {
-  CHECK(index <= gathered_.last_index + 1 && index > LogIndex(0))
-      << "entry " << index << " after " << gathered_.last_index;
-  CHECK(term > Term(0)) << "entry " << index;
-  gathered_.last_index = index;
-  zeros_.CountEntry();
+  CountEntry(index, term, entry.size());
   Gather(RecordType::kEntry, entry);
+}
+
+void Writer::AppendBorrowed(const raft::Entry& entry) {
+  if (entry.data.size() < BorrowedRecord::kLeastBytes || PendingBytes() > 0) {
+    return Append({&entry, 1}, gathered_.hard_state);
+  }
+  CountEntry(entry.index, entry.term, entry.data.size());
+  gathered_.crc = borrowed_.emplace(&entry, gathered_.crc, MarkAtEnd()).crc();
 }
 
 void Writer::AppendHardState(const raft::HardState& hard_state) {
@@ -186,6 +197,8 @@ void Writer::AppendSnapshot(const WalSnapshot& snapshot) {
 
 Status Writer::CheckUsable() {
   RETURN_IF_ERROR(dead_);
+  // An exception may have ended the call that lent the entry.
+  if (borrowed_ && FaultDomain::CurrentIsBroken()) return Die(AbandonedError());
   const Status files = watch_->CheckIfDue();
   return files.ok() ? files : Die(files);
 }
@@ -193,7 +206,7 @@ Status Writer::CheckUsable() {
 Status Writer::Sync() {
   RETURN_IF_ERROR(CheckUsable());
   RETURN_IF_ERROR(EndDeferral());
-  if (!pending_.empty()) {
+  if (PendingBytes() > 0) {
     RETURN_IF_ERROR(Put(/*sync=*/true));
   } else if (unsynced_ > 0) {
     RETURN_IF_ERROR(SyncTail());
@@ -211,7 +224,7 @@ Status Writer::NoteSynced() {
 
 Status Writer::Write() {
   RETURN_IF_ERROR(CheckUsable());
-  return pending_.empty() ? Status::Ok() : Put(/*sync=*/false);
+  return PendingBytes() == 0 ? Status::Ok() : Put(/*sync=*/false);
 }
 
 // Growing the segment, preparing the next one and reacting to a low disk wait
@@ -219,7 +232,7 @@ Status Writer::Write() {
 uint64_t Writer::TryWrite(const raft::Entry& entry) {
   const std::string_view data = entry.data;
   if (!deferred_ || end_ + data.size() >= room_end_ || window_ == nullptr ||
-      !dead_.ok() || !pending_.empty() || forget_requests_ != cut_request_ ||
+      !dead_.ok() || PendingBytes() > 0 || forget_requests_ != cut_request_ ||
       FaultDomain::CurrentIsBroken()) [[unlikely]] {
     return 0;
   }
@@ -277,7 +290,7 @@ Status Writer::EndDeferral() {
 
 // The buffered records become part of the log, whether or not they are synced.
 Status Writer::Put(bool sync) {
-  const uint64_t bytes = pending_.size();
+  const uint64_t bytes = PendingBytes();
   room_end_ = 0;
   if (Status status = Flush(sync); !status.ok()) {
     DropPending();
@@ -307,6 +320,7 @@ void Writer::DropPending() {
 // The buffers keep their memory for the next batch, unless a very large record
 // has made them grow.
 void Writer::ClearBuffers() {
+  borrowed_.reset();
   for (std::string* const buffer : {&pending_, &scratch_}) {
     buffer->clear();
     if (buffer->capacity() > kKeptBufferBytes) buffer->shrink_to_fit();
@@ -334,15 +348,19 @@ Status Writer::Flush(bool sync) {
 // open finds a refused record. That may itself need space. It can wait only if
 // no record is complete: an open then sees a torn tail.
 Status Writer::Retract(uint64_t begin, const Status& refusal) {
-  std::string first(ParseFrame(pending_, 0).bytes, '\0');
-  if (!tail()->ReadAt(begin, first.size(), first.data()).ok()) {
-    return Die(refusal);
-  }
+  // Of a borrowed record, only the end is compared.
+  const std::string_view first =
+      borrowed_
+          ? borrowed_->last_data()
+          : std::string_view(pending_).substr(0, ParseFrame(pending_, 0).bytes);
+  const uint64_t at = begin + (borrowed_ ? borrowed_->last_data_offset() : 0);
+  std::string found(first.size(), '\0');
+  if (!tail()->ReadAt(at, found.size(), found.data()).ok()) return Die(refusal);
   end_ = begin;
-  torn_ = first.find_first_not_of('\0') != std::string::npos;
+  torn_ = borrowed_ || found.find_first_not_of('\0') != std::string::npos;
   const Status cut = CutTornBytes();
   const bool can_wait =
-      cut.code() == Code::kResourceExhausted && !pending_.starts_with(first);
+      cut.code() == Code::kResourceExhausted && found != first;
   return cut.ok() || can_wait ? refusal : Die(cut);
 }
 
@@ -367,9 +385,8 @@ Status Writer::MakeRoom() {
       return status;
     }
     // A short segment may grow longer if there is no space for the next one.
-    if (!space_->FreeForLog(short_ ? pending_.size()
-                                   : options_.segment_bytes)) {
-      return AllocateTail(end_ + pending_.size());
+    if (!space_->FreeForLog(short_ ? PendingBytes() : options_.segment_bytes)) {
+      return AllocateTail(end_ + PendingBytes());
     }
   }
 }
@@ -399,12 +416,12 @@ bool Writer::MustForgetOldest() const {
 Status Writer::TryMakeRoom() {
   RETURN_IF_ERROR(CutIfRequested());
   const uint64_t limit = short_ ? ShortSegmentBytes() : options_.segment_bytes;
-  if (end_ + pending_.size() > limit && !fresh_) {
+  if (end_ + PendingBytes() > limit && !fresh_) {
     // Only the last segment may have a torn tail.
     if (unsynced_ > 0) RETURN_IF_ERROR(SyncTail());
     RETURN_IF_ERROR(Rotate(IsLow() ? SegmentKind::kShort : SegmentKind::kFull));
   }
-  const uint64_t end = end_ + pending_.size();
+  const uint64_t end = end_ + PendingBytes();
   if (!short_) RETURN_IF_ERROR(GrowTail(end));
   if (end <= allocated_) return Status::Ok();
   return AllocateTail(
@@ -458,7 +475,12 @@ Status Writer::Die(const Status& status) {
 
 // In parts of at most max_batch_bytes, each of whole records, or one record.
 Status Writer::WriteBatch(std::string_view batch, bool sync) {
-  if (fill_ != nullptr) fill_->Claim(end_ + batch.size());
+  if (fill_ != nullptr) fill_->Claim(end_ + PendingBytes());
+  if (borrowed_) {
+    const bool one_part = PendingBytes() <= options_.max_batch_bytes;
+    RETURN_IF_ERROR(WritePart(&*borrowed_, one_part ? batch : "", sync));
+    if (one_part) return Status::Ok();
+  }
   while (!batch.empty()) {
     uint64_t part = batch.size();
     if (part > options_.max_batch_bytes) {
@@ -469,32 +491,38 @@ Status Writer::WriteBatch(std::string_view batch, bool sync) {
         part = next;
       }
     }
-    RETURN_IF_ERROR(WritePart(batch.substr(0, part), sync));
+    RETURN_IF_ERROR(WritePart(nullptr, batch.substr(0, part), sync));
     batch.remove_prefix(part);
   }
   return Status::Ok();
 }
 
-Status Writer::WritePart(std::string_view part, bool sync) {
-  if (unsynced_ + part.size() > options_.max_batch_bytes) {
+Status Writer::WritePart(const BorrowedRecord* first, std::string_view part,
+                         bool sync) {
+  const uint64_t bytes = (first != nullptr ? first->bytes() : 0) + part.size();
+  if (unsynced_ + bytes > options_.max_batch_bytes) {
     RETURN_IF_ERROR(SyncTail());
   }
   // An open needs the length of a record that is larger than a batch, to
   // distinguish its data from later records. Whole sectors, so that none is
   // written twice.
   uint64_t head = 2 * kSectorBytes - end_ % kSectorBytes;
-  if (part.size() > std::max(head, options_.max_batch_bytes)) {
-    RETURN_IF_ERROR(WriteTail(end_, part.substr(0, head)));
+  if (bytes > std::max(head, options_.max_batch_bytes)) {
+    RETURN_IF_ERROR(first != nullptr ? WriteTail(end_, first->Prefix(head))
+                                     : WriteTail(end_, part.substr(0, head)));
     RETURN_IF_ERROR(SyncTail());
   } else {
     head = 0;
   }
-  if (sync || !TryStore(part)) {
+  if (first != nullptr) {
+    const auto write = std::bind_front(&Writer::WriteTail, this);
+    RETURN_IF_ERROR(first->WriteTo(write, end_, head, part));
+  } else if (sync || !TryStore(part)) {
     RETURN_IF_ERROR(WriteTail(end_ + head, part.substr(head)));
   }
   ++unsynced_writes_;
-  unsynced_ += part.size();
-  end_ += part.size();
+  unsynced_ += bytes;
+  end_ += bytes;
   fresh_ = false;
   if (!sync && Syncs() && window_ != nullptr) window_->Written(end_);
   return sync ? SyncTail() : Status::Ok();
@@ -637,11 +665,15 @@ void Writer::TrimLastSegment() {
 void Writer::Reframe() {
   scratch_.clear();
   uint32_t crc = written_.crc;
+  if (borrowed_) {
+    borrowed_ = BorrowedRecord(borrowed_->entry(), crc, MarkAtEnd());
+    crc = borrowed_->crc();
+  }
   for (uint64_t at = 0; at < pending_.size();) {
     const Frame frame = ParseFrame(pending_, at);
     CHECK(frame.kind == Frame::Kind::kRecord) << frame.fault;
     AppendRecord(&scratch_, frame.record.type, frame.record.data, &crc,
-                 at == 0 ? MarkAtEnd() : 0);
+                 at == 0 && !borrowed_ ? MarkAtEnd() : 0);
     at += frame.bytes;
   }
   gathered_.crc = crc;

@@ -17,6 +17,7 @@
 #include "base/posix/file_watch.h"
 #include "base/status.h"
 #include "raft/types.h"
+#include "wal/borrowed_record.h"
 #include "wal/log_files.h"
 #include "wal/log_space.h"
 #include "wal/segment_preparer.h"
@@ -62,9 +63,12 @@ class Writer final : public Wal, public DeferrableLog {
               const raft::HardState& hard_state) override;
   void AppendEncoded(LogIndex index, Term term,
                      std::string_view entry) override;
+  void AppendBorrowed(const raft::Entry& entry) override;
   void AppendHardState(const raft::HardState& hard_state) override;
   void AppendSnapshot(const WalSnapshot& snapshot) override;
-  uint64_t PendingBytes() const override { return pending_.size(); }
+  uint64_t PendingBytes() const override {
+    return BorrowedBytes() + pending_.size();
+  }
   Status Sync() override;
   Status Write() override;
   Status StartSegment() override;
@@ -97,6 +101,9 @@ class Writer final : public Wal, public DeferrableLog {
   Status CheckUsable();
   Status NoteSynced();
   Status RemoveOldest();
+  uint64_t BorrowedBytes() const { return borrowed_ ? borrowed_->bytes() : 0; }
+  uint32_t NextMark() const { return PendingBytes() == 0 ? MarkAtEnd() : 0; }
+  void CountEntry(LogIndex index, Term term, uint64_t bytes);
   void Gather(RecordType type, std::string_view data);
 
   Status Put(bool sync);
@@ -111,7 +118,9 @@ class Writer final : public Wal, public DeferrableLog {
   Status AllocateTail(uint64_t bytes);
   Status Die(const Status& status);
   Status WriteBatch(std::string_view batch, bool sync);
-  Status WritePart(std::string_view part, bool sync);
+  // Writes `first`, unless it is null, and then `part`.
+  Status WritePart(const BorrowedRecord* first, std::string_view part,
+                   bool sync);
   bool TryStore(std::string_view part);
   Status WriteTail(uint64_t offset, std::string_view bytes);
   Status SyncTail();
@@ -170,7 +179,8 @@ class Writer final : public Wal, public DeferrableLog {
   LogPoint written_;                // at end_
   LogPoint gathered_;               // at the end of pending_
   std::string pending_;             // records buffered since the last Sync
-  std::string scratch_;             // scratch for a record, or for Reframe
+  std::string scratch_;             // for Reframe
+  std::optional<BorrowedRecord> borrowed_;  // comes before pending_
   // On the last segment. Null if that is short, or the Env is not Posix().
   std::unique_ptr<AppendWindow> window_;
   uint64_t unsynced_writes_ = 0;

@@ -8,7 +8,8 @@
 namespace strata::engine {
 
 // The base of a backend that changes some calls of another. It forwards the
-// required methods only, so it neither scrubs nor shrinks.
+// required methods only, so it neither scrubs nor shrinks, and WriteParts ends
+// in the subclass's Write.
 class ForwardingBackend : public Backend {
  public:
   // Shared, so that `backend` can outlive a store that owns this object.
@@ -30,6 +31,17 @@ class ForwardingBackend : public Backend {
 
  protected:
   const std::shared_ptr<Backend> backend_;
+};
+
+// Passes all writes to a backend that has another owner too.
+class SharedBackend final : public ForwardingBackend {
+ public:
+  using ForwardingBackend::ForwardingBackend;
+
+  Status WriteParts(const Parts& next) override {
+    return backend_->WriteParts(next);
+  }
+  bool streams_parts() const override { return backend_->streams_parts(); }
 };
 
 }  // namespace strata::engine

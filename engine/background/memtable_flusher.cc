@@ -123,7 +123,7 @@ void MemtableFlusher::Freeze() {
   freeze_wanted_ = false;
   frozen_.push_back(active_);
   active_ = std::make_shared<Memtable>(frozen_.back()->sequence() + 1,
-                                       keyspace_->revision() + 1);
+                                       keyspace_->revision() + 1, spares_);
   auto next = std::make_shared<ReadState>();
   next->active = active_;
   const WriterLock alone(&keyspace_->lock);

@@ -140,6 +140,7 @@ class MemtableFlusher {
   const StoreOptions options_;
   const Callback after_run_;
   Logger* const logger_;
+  const std::shared_ptr<SpareBlocks> spares_ = std::make_shared<SpareBlocks>();
   std::function<void(Memtable*)> before_freeze_;  // may be null
 
   std::atomic<uint64_t> applied_{0};

@@ -1,7 +1,6 @@
 #include "engine/btree/database.h"
 
 #include <algorithm>
-#include <array>
 #include <deque>
 #include <functional>
 #include <set>
@@ -36,10 +35,6 @@ uint64_t CountPages(const std::vector<DirtyRun>& dirty, uint32_t page_size) {
   uint64_t bytes = 0;
   for (const DirtyRun& run : dirty) bytes += run.bytes.size();
   return bytes / page_size;
-}
-
-bool HasErase(const std::vector<Change>& changes) {
-  return std::ranges::any_of(changes, &Change::erase);
 }
 
 // Sends the pages after the metas, with zeros for the free ones. `heads` marks
@@ -90,11 +85,10 @@ class Database : public FileBackend {
   Status Load();
 
   StatusOr<std::shared_ptr<const View>> NewView() override;
-  Status Write(const Batch& batch) override { return WriteWith(batch, {}); }
-  Status WriteCompressed(const Batch& batch,
-                         const std::vector<BucketChanges>& buckets) override {
-    return WriteWith(batch, buckets);
-  }
+  Status Write(const Batch& batch) override;
+  Status WriteParts(const Parts& next) override;
+  bool streams_parts() const override { return true; }
+  Status WriteDraft(const Fill& fill) override;
   Status Sync() override { return failed_; }
   Status Check(const std::function<void(const std::string&)>& report) override;
   StatusOr<ScrubProgress> ScrubStep(
@@ -128,14 +122,12 @@ class Database : public FileBackend {
   // pages read.
   uint64_t SearchFreePages(uint64_t pages);
   bool searching() const { return search_ != nullptr && !search_->done(); }
-  void SearchBeside(const Batch& batch);
+  void SearchBeside(const Batch& batch, uint64_t* commit_pages);
   void AddFreePages(const std::vector<PageRun>& free, TxId opened);
   // The states before the current one that a view or a read mark pins.
   std::set<TxId> OldStates() const;
   Status ReleasePages();
   Status CheckWritable() const;
-  Status WriteWith(const Batch& batch,
-                   const std::vector<BucketChanges>& buckets);
   // Commits one transaction with `changes`. A failure is recorded permanently.
   Status Commit(const Changes& changes, bool shrink);
   Status TryCommit(const Changes& changes, bool shrink, bool* decided);
@@ -168,9 +160,7 @@ class Database : public FileBackend {
   // the open.
   std::unique_ptr<FreeSearch> search_;
   Freelist freelist_;
-  // The last batch's changes by table. Their bytes are no longer valid; the
-  // vectors are kept for their capacity.
-  std::array<std::vector<Change>, kTableCount> changes_;
+  Draft::Lists lists_;
   PageBuffers buffers_;
   Scrubber scrubber_;
   std::shared_ptr<PageNotes> notes_;
@@ -255,8 +245,8 @@ uint64_t Database::SearchFreePages(uint64_t pages) {
   return read;
 }
 
-// Call before a commit of `batch`.
-void Database::SearchBeside(const Batch& batch) {
+// Call before `batch` gets its pages. Adds them to those of its commit.
+void Database::SearchBeside(const Batch& batch, uint64_t* commit_pages) {
   if (!searching()) return;
   const State& current = Current();
   uint64_t bytes = 0;
@@ -264,7 +254,8 @@ void Database::SearchBeside(const Batch& batch) {
     bytes += change.key.size() + change.value.size();
   }
   const uint64_t pages = bytes / current.meta().page_size;
-  const uint64_t grown = current.mark().grown_pages + pages;
+  *commit_pages += pages;
+  const uint64_t grown = current.mark().grown_pages + *commit_pages;
   const bool too_much = static_cast<double>(grown) >
                         static_cast<double>(current.meta().high_water) *
                             search_options_.growth_max;
@@ -327,36 +318,50 @@ StatusOr<std::shared_ptr<const View>> Database::NewView() {
   return std::make_shared<const StateView>(state);
 }
 
-Status Database::WriteWith(const Batch& batch,
-                           const std::vector<BucketChanges>& buckets) {
-  RETURN_IF_ERROR(failed_);
-  RETURN_IF_ERROR(CheckWritable());
-  RETURN_IF_ERROR(CheckBatch(batch));
-  if (batch.empty() && buckets.empty()) return Status::Ok();
-  SearchBeside(batch);
-  for (std::vector<Change>& changes : changes_) changes.clear();
-  for (const Batch::Change& change : batch.changes()) {
-    changes_[static_cast<int>(change.table)].push_back(
-        {.key = change.key, .value = change.value, .erase = change.erase});
-  }
-  auto apply = [&](Transaction* tx) -> Status {
-    for (int i = 0; i < kTableCount; ++i) {
-      SortChanges(&changes_[i]);
-      RETURN_IF_ERROR(tx->Apply(TableName(static_cast<Table>(i)), changes_[i]));
-    }
-    if (!buckets.empty()) tx->SetVersion(kCompressedVersion);
-    for (const auto& [name, changes] : buckets) {
-      RETURN_IF_ERROR(changes.empty() ? tx->CreateBucket(name)
-                                      : tx->Apply(name, changes));
+Status Database::Write(const Batch& batch) {
+  if (batch.empty()) return failed_.ok() ? CheckWritable() : failed_;
+  return WriteDraft([&batch](Draft* draft) { return draft->Add(batch); });
+}
+
+Status Database::WriteParts(const Parts& next) {
+  return WriteDraft([&next](Draft* draft) -> Status {
+    Batch part;
+    for (bool more = true; more; part.Clear()) {
+      ASSIGN_OR_RETURN(more, next(&part));
+      RETURN_IF_ERROR(draft->Add(part));
     }
     return Status::Ok();
+  });
+}
+
+Status Database::WriteDraft(const Fill& fill) {
+  RETURN_IF_ERROR(failed_);
+  RETURN_IF_ERROR(CheckWritable());
+  const uint64_t file_pages = file_->file_bytes() / Current().meta().page_size;
+  uint64_t pages = 0;
+  const auto search = [&](const Batch& batch) { SearchBeside(batch, &pages); };
+  std::optional<Draft> draft;
+  bool refused = false;
+  const auto changes = [&](Transaction* tx) {
+    draft.emplace(Draft::Context{.tx = tx,
+                                 .file = file_.get(),
+                                 .lists = &lists_,
+                                 .rule = Current().source().checksum_rule(),
+                                 .notes = notes_.get(),
+                                 .before_batch = search});
+    Status filled = fill(&*draft);
+    refused = !filled.ok() && !draft->failed();
+    return filled;
   };
-  RETURN_IF_ERROR(Commit(apply, /*shrink=*/false));
-  bool erases = HasErase(changes_[static_cast<int>(Table::kKey)]);
-  for (const BucketChanges& bucket : buckets)
-    erases |= HasErase(bucket.changes);
-  if (erases) erased_by_ = Current().id();
-  return Status::Ok();
+  Status status = Commit(changes, /*shrink=*/false);
+  if (refused) failed_ = Status::Ok();
+  if (!draft) return status;
+  if (status.ok() && draft->erases()) erased_by_ = Current().id();
+  // The log may need the space that the pages have taken.
+  if (!status.ok() && failed_.ok() && draft->has_written()) {
+    NoteWrite(AsWriteError(file_->Cut(file_pages))).IgnoreError();
+  }
+  return status;
 }
 
 Status Database::CheckWritable() const {
@@ -436,13 +441,12 @@ Status Database::TryCommit(const Changes& changes, bool shrink, bool* decided) {
     if (shrink) shrink_written_ += CountPages(tx.dirty(), tx.meta().page_size);
     return Publish(tx.meta(), mark, rule);
   };
-  Status status = run();
-  if (status.ok()) {
-    freelist_.Commit();
-  } else {
-    freelist_.Rollback(tx.id());
-  }
-  return status;
+  // Also if the caller's code throws.
+  const auto undo = [&tx](Freelist* list) { list->Rollback(tx.id()); };
+  std::unique_ptr<Freelist, decltype(undo)> unfinished(&freelist_, undo);
+  RETURN_IF_ERROR(run());
+  unfinished.release()->Commit();
+  return Status::Ok();
 }
 
 // Growth that free pages would have avoided counts until those pages are used

@@ -1,13 +1,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
-#include <string_view>
-#include <vector>
 
 #include "base/logger.h"
 #include "engine/backend.h"
+#include "engine/btree/draft.h"
 #include "engine/btree/page_file.h"
 #include "strata/storage_options.h"
 
@@ -28,21 +28,14 @@ struct SearchOptions {
   double growth_max = 1.0 / 16;
 };
 
-// Changes of a bucket that is not a table, sorted by key. If there are none,
-// the bucket is only created.
-struct BucketChanges {
-  std::string_view bucket;
-  std::vector<Change> changes;
-};
-
 // A backend that reads and writes rows as they are stored in the file. Its
 // views are StateViews.
 class FileBackend : public Backend {
  public:
-  // Like Write(), but the same commit changes `buckets`, and its meta and all
-  // later ones have kCompressedVersion. REQUIRES: !buckets.empty()
-  virtual Status WriteCompressed(const Batch& batch,
-                                 const std::vector<BucketChanges>& buckets) = 0;
+  // Like Write(), for all that `fill` adds. An error that is not the draft's
+  // own leaves the backend usable.
+  using Fill = std::function<Status(Draft* draft)>;
+  virtual Status WriteDraft(const Fill& fill) = 0;
 };
 
 // Returns a FileBackend. OpenBtreeBackend() adds compression to it.

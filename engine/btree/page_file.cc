@@ -129,6 +129,13 @@ Status PageFile::Commit(const Meta& meta, const std::optional<Mark>& mark,
   return Status::Ok();
 }
 
+Status PageFile::WriteAhead(const Meta& meta,
+                            const std::vector<DirtyRun>& dirty) {
+  RETURN_IF_ERROR(RewriteNewestMeta());
+  RETURN_IF_ERROR(Grow(meta.high_water * page_size_, /*sync=*/false));
+  return dirty.empty() ? Status::Ok() : WriteRuns(dirty, page_size_);
+}
+
 Status PageFile::Cut(uint64_t pages) {
   const uint64_t bytes = std::max(pages, meta_pages()) * page_size_;
   if (bytes >= file_bytes_) return Status::Ok();
@@ -152,12 +159,12 @@ Status PageFile::Wipe(const std::vector<PageRun>& runs) {
   return Sync();
 }
 
-Status PageFile::Grow(uint64_t bytes) {
+Status PageFile::Grow(uint64_t bytes, bool sync) {
   if (bytes > file_bytes_) {
     const uint64_t size = GrownSize(bytes);
     RETURN_IF_ERROR(file_->Resize(size));
     file_bytes_ = size;
-    RETURN_IF_ERROR(Sync());
+    if (sync) RETURN_IF_ERROR(Sync());
     if (bytes <= mapping_->size()) LockInMemory();
   }
   if (bytes <= mapping_->size()) return Status::Ok();

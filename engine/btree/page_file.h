@@ -46,6 +46,9 @@ class PageFile {
   Status Commit(const Meta& meta, const std::optional<Mark>& mark,
                 const std::vector<DirtyRun>& dirty, bool* decided);
 
+  // Grows the file and writes pages for a later Commit, which syncs both.
+  Status WriteAhead(const Meta& meta, const std::vector<DirtyRun>& dirty);
+
   // Truncates the file to `pages` pages, or to the pages of either meta if
   // those are more, and syncs. The caller ensures that no view has more. A
   // failure leaves the file unchanged.
@@ -72,7 +75,7 @@ class PageFile {
   PageFile(std::unique_ptr<File> file, const BtreeOptions& options)
       : file_(std::move(file)), options_(options) {}
 
-  Status Grow(uint64_t bytes);
+  Status Grow(uint64_t bytes, bool sync = true);
   Status Map(uint64_t bytes);
   void LockInMemory();
   Status WriteRuns(const std::vector<DirtyRun>& dirty, uint32_t page_size);

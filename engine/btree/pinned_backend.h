@@ -45,6 +45,7 @@ class PinnedBackend final : public Backend {
   BackendSizes Sizes() const override;
   // These return FailedPrecondition.
   Status Write(const Batch& /*batch*/) override { return ReadOnly(); }
+  Status WriteParts(const Parts& /*next*/) override { return ReadOnly(); }
   Status Sync() override { return ReadOnly(); }
   Status Check(
       const std::function<void(const std::string&)>& /*report*/) override {

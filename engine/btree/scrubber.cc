@@ -15,9 +15,7 @@ void Scrubber::SetUnused(const std::vector<PageRun>& runs) {
 }
 
 void Scrubber::Commit(const Transaction& tx, PageNotes* notes) {
-  for (const PageRun& run : tx.freed()) SetUsed(run, false);
-  for (const DirtyRun& dirty : tx.dirty()) {
-    const PageRun run = {dirty.first, dirty.bytes.size() / tx.meta().page_size};
+  for (const PageRun& run : tx.allocated()) {
     SetUsed(run, true);
     for (uint64_t i = 0; i < run.count; ++i) {
       notes->SetVerified(run.first + i, /*has_no_checksum=*/false);
@@ -27,6 +25,7 @@ void Scrubber::Commit(const Transaction& tx, PageNotes* notes) {
       position_ = first + run.count;
     }
   }
+  for (const PageRun& run : tx.freed()) SetUsed(run, false);
 }
 
 bool Scrubber::AllHaveChecksums(const PageNotes& notes) const {

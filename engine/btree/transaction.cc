@@ -33,6 +33,7 @@ Transaction::Transaction(const PageSource& source, const Meta& meta,
                          Freelist* freelist, PageBuffers* buffers,
                          const Options& options)
     : source_(source),
+      spilled_(source),
       options_(options),
       freelist_(freelist),
       buffers_(buffers),
@@ -42,11 +43,27 @@ Transaction::Transaction(const PageSource& source, const Meta& meta,
 
 Transaction::~Transaction() { buffers_->Reset(); }
 
+StatusOr<Bucket> Transaction::ReadBucket(std::string_view name) const {
+  const PageId root(meta_.root.root);
+  const auto changed = buckets_.find(name);
+  if (changed == buckets_.end()) return FindBucket(source_, root, name);
+  const std::string_view value = changed->second.bytes;
+  const auto header = Load<BucketHeader>(value.data());
+  Bucket bucket = Bucket::AtRoot(PageId(header.root), changed->second.link);
+  bucket.sequence = header.sequence;
+  bucket.where = root;
+  const char* reason = nullptr;
+  CHECK(header.root != 0 ||
+        Page::Parse(value.substr(sizeof header), &bucket.leaf, &reason))
+      << reason;
+  return bucket;
+}
+
 Status Transaction::Apply(std::string_view name,
-                          const std::vector<Change>& changes) {
+                          std::span<const Change> changes) {
   if (changes.empty()) return Status::Ok();
-  ASSIGN_OR_RETURN(Bucket bucket,
-                   FindBucket(source_, PageId(meta_.root.root), name));
+  read_.Clear();
+  ASSIGN_OR_RETURN(Bucket bucket, ReadBucket(name));
   TreeMerge merge(&source_, this, buffers_, options_.fill,
                   /*dense=*/name == TableName(Table::kKept));
   std::optional<Node> root;
@@ -67,8 +84,7 @@ Status Transaction::Apply(std::string_view name,
 }
 
 Status Transaction::CreateBucket(std::string_view name) {
-  ASSIGN_OR_RETURN(Bucket bucket,
-                   FindBucket(source_, PageId(meta_.root.root), name));
+  ASSIGN_OR_RETURN(Bucket bucket, ReadBucket(name));
   if (bucket.exists) return Status::Ok();
   TreeMerge merge(&source_, this, buffers_, options_.fill);
   return PutBucket(name, bucket, Node(), &merge);
@@ -84,8 +100,30 @@ Status Transaction::Touch(std::string_view bucket,
   return Apply(bucket, changes);
 }
 
+Status Transaction::Spill(const PageWriter& write) {
+  SortDirty();
+  ASSIGN_OR_RETURN(spilled_, write(dirty_));
+  dirty_.clear();
+  for (auto& [pages, spares] : spares_) {
+    for (Spare& spare : spares) spare.bytes = nullptr;
+  }
+  buffers_->Reset();
+  return Status::Ok();
+}
+
+void Transaction::SortDirty() {
+  std::ranges::sort(dirty_, std::less<>(), &DirtyRun::first);
+}
+
 StatusOr<bool> Transaction::Finish() {
-  std::vector<Change> changes = buckets_;
+  std::vector<Change> changes;
+  changes.reserve(buckets_.size() + 1);
+  for (const auto& [name, value] : buckets_) {
+    changes.push_back({.key = name,
+                       .value = value.bytes,
+                       .flags = kBucketFlag,
+                       .link = value.link});
+  }
   if (options_.shrink)
     changes.push_back({.key = {}, .value = {}, .touch = true});
   SortChanges(&changes);
@@ -96,10 +134,11 @@ StatusOr<bool> Transaction::Finish() {
   ASSIGN_OR_RETURN(const PageRef page, merge.WriteRoot(std::move(*root)));
   meta_.root.root = page.id.value();
   root_link_ = page.link;
+  for (const auto& [pages, spares] : std::exchange(spares_, {})) {
+    for (const Spare& spare : spares) FreeRun({spare.first, pages});
+  }
   RETURN_IF_ERROR(WriteFreelist());
-  std::sort(
-      dirty_.begin(), dirty_.end(),
-      [](const DirtyRun& a, const DirtyRun& b) { return a.first < b.first; });
+  SortDirty();
   return true;
 }
 
@@ -108,7 +147,7 @@ StatusOr<bool> Transaction::Finish() {
 Status Transaction::PutBucket(std::string_view name, const Bucket& bucket,
                               Node root, TreeMerge* merge) {
   BucketHeader header = {0, bucket.sequence};
-  std::string& value = bucket_bytes_.emplace_back();
+  std::string value;
   PageRef page;
   if (CanBeInline(root)) {
     const Piece leaf = WholeNode(root);
@@ -120,10 +159,7 @@ Status Transaction::PutBucket(std::string_view name, const Bucket& bucket,
     value.resize(sizeof header);
   }
   std::memcpy(value.data(), &header, sizeof header);
-  buckets_.push_back({.key = bucket_bytes_.emplace_back(name),
-                      .value = value,
-                      .flags = kBucketFlag,
-                      .link = page.link});
+  buckets_[std::string(name)] = {std::move(value), page.link};
   return Status::Ok();
 }
 
@@ -136,9 +172,9 @@ bool Transaction::CanBeInline(const Node& root) const {
 
 StatusOr<PageRef> Transaction::WritePiece(const Piece& piece) {
   const uint64_t pages = PagesForBytes(piece.bytes, meta_.page_size);
-  const PageId id = AllocatePages(pages);
+  const auto [id, spare] = TakePages(pages);
   const size_t bytes = pages * meta_.page_size;
-  char* const run = buffers_->Take(bytes);
+  char* const run = spare != nullptr ? spare : buffers_->Take(bytes);
   EncodePiece(piece, id, static_cast<uint32_t>(pages - 1), run);
   AddDirty(id, {run, bytes}, piece.bytes);
   return PageRef{id, LinkTo({run, bytes})};
@@ -150,42 +186,78 @@ void Transaction::AddDirty(PageId first, std::span<char> run, size_t bytes) {
   dirty_.push_back({first, {run.data(), run.size()}});
 }
 
+// A single dirty page is read from a copy, so that its successor can take its
+// place in the buffers, between its neighbours in the file.
 StatusOr<Page> Transaction::ReadPage(const PageRef& ref) {
-  auto dirty = FindDirty(ref.id);
-  if (dirty == dirty_.end()) return Follow(source_, ref);
+  if (!IsOwn(ref.id)) return Follow(source_, ref);
   Page page;
-  const char* reason = nullptr;
-  CHECK(Page::Parse(dirty->bytes, &page, &reason)) << reason;
+  if (const auto dirty = FindDirty(ref.id); dirty != dirty_.end()) {
+    const bool single = dirty->bytes.size() == meta_.page_size;
+    const char* reason = nullptr;
+    CHECK(Page::Parse(single ? read_.Copy(dirty->bytes) : dirty->bytes, &page,
+                      &reason))
+        << reason;
+  } else {
+    ASSIGN_OR_RETURN(page, spilled_.Read(ref.id));
+    if (ReadChecksum(page.run()) != ChecksumState::kRight) {
+      return source_.Damaged(ref.id, "checksum mismatch");
+    }
+  }
+  if (LinkTo(page.run()) != ref.link) {
+    return source_.Damaged(ref.id, kWrongVersion);
+  }
   return page;
 }
 
+// Bytes that were read from the page stay valid: the file changes only between
+// merges.
 void Transaction::FreePage(PageId id) {
-  uint64_t pages = 0;
-  if (auto dirty = FindDirty(id); dirty != dirty_.end()) {
-    // Bytes that were read from it stay valid in the buffers.
-    pages = dirty->bytes.size() / meta_.page_size;
-    dirty_.erase(dirty);
+  if (!IsOwn(id)) {
+    FreeRun({id, uint64_t{source_.header(id).overflow} + 1});
+  } else if (const auto dirty = FindDirty(id); dirty == dirty_.end()) {
+    spares_[uint64_t{spilled_.header(id).overflow} + 1].push_back({id});
   } else {
-    pages = uint64_t{source_.header(id).overflow} + 1;
+    const uint64_t pages = dirty->bytes.size() / meta_.page_size;
+    spares_[pages].push_back(
+        {id, pages == 1 ? const_cast<char*>(dirty->bytes.data()) : nullptr});
+    dirty_.erase(dirty);
   }
-  freed_.push_back({id, pages});
-  freed_pages_ += pages;
-  freelist_->Free(this->id(), freed_.back());
 }
 
+void Transaction::FreeRun(PageRun run) {
+  freed_.push_back(run);
+  freed_pages_ += run.count;
+  freelist_->Free(id(), run);
+}
+
+// The pages that are read again are usually the newest.
 std::vector<DirtyRun>::iterator Transaction::FindDirty(PageId id) {
-  if (freelist_->TakenBy(id) != this->id()) return dirty_.end();
-  return std::find_if(dirty_.begin(), dirty_.end(),
-                      [id](const DirtyRun& run) { return run.first == id; });
+  return std::ranges::find_last(dirty_, id, &DirtyRun::first).begin();
+}
+
+Transaction::Spare Transaction::TakePages(uint64_t count) {
+  const auto spares = spares_.find(count);
+  if (spares == spares_.end() || spares->second.empty()) {
+    return {AllocatePages(count)};
+  }
+  const Spare spare = spares->second.back();
+  spares->second.pop_back();
+  return spare;
 }
 
 PageId Transaction::AllocatePages(uint64_t count) {
+  std::optional<PageId> first = freelist_->Allocate(id(), count);
+  if (!first) {
+    first = PageId(meta_.high_water);
+    meta_.high_water += count;
+    freelist_->Taken(id(), *first);
+  }
+  if (allocated_.empty() || allocated_.back().end() != *first) {
+    allocated_.push_back({*first, 0});
+  }
+  allocated_.back().count += count;
   allocated_pages_ += count;
-  if (auto first = freelist_->Allocate(id(), count)) return *first;
-  PageId first(meta_.high_water);
-  meta_.high_water += count;
-  freelist_->Taken(id(), first);
-  return first;
+  return *first;
 }
 
 void Transaction::CutTail() {

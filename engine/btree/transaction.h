@@ -1,12 +1,14 @@
 #pragma once
 
-#include <deque>
+#include <functional>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "engine/arena.h"
 #include "engine/btree/cursor.h"
 #include "engine/btree/freelist.h"
 #include "engine/btree/page/meta.h"
@@ -25,7 +27,7 @@ struct DirtyRun {
 void SortChanges(std::vector<Change>* changes);
 
 // Builds the next state: changes buckets and collects the pages to be written,
-// entirely in memory. The pages it reads are of the state that `meta` names.
+// in memory. The pages it reads are its own, or of the state that `meta` names.
 // Used by one thread, once.
 //
 //   Transaction tx(source, meta, &freelist, &buffers, options);
@@ -51,14 +53,24 @@ class Transaction : private NodeSink {
   Transaction& operator=(const Transaction&) = delete;
 
   // Changes one bucket, which is made if it is missing and something is put.
-  // Each bucket at most once. The changes' bytes must outlive the transaction.
+  // A bucket may be changed many times. Keeps no reference to the changes.
   // REQUIRES: `changes` as SortChanges() leaves them
-  Status Apply(std::string_view bucket, const std::vector<Change>& changes);
+  Status Apply(std::string_view bucket, std::span<const Change> changes);
   // Makes an empty bucket where there is none.
   Status CreateBucket(std::string_view bucket);
   // Rewrites and packs the leaves that contain the sorted `keys`. Otherwise
   // like Apply().
   Status Touch(std::string_view bucket, const std::vector<std::string>& keys);
+
+  // The bucket with the changes so far. Valid until its next change.
+  StatusOr<Bucket> ReadBucket(std::string_view name) const;
+
+  // Has `write` put the dirty pages into the file, and frees their memory.
+  // `write` returns the pages of meta(), valid until its next call.
+  using PageWriter =
+      std::function<StatusOr<PageSource>(const std::vector<DirtyRun>& sorted)>;
+  Status Spill(const PageWriter& write);
+  bool should_spill() const { return buffers_->full(); }
 
   void SetVersion(uint32_t version) { meta_.version = version; }
 
@@ -70,8 +82,10 @@ class Transaction : private NodeSink {
   const Meta& meta() const { return meta_; }
   uint32_t root_link() const { return root_link_; }
   uint32_t freelist_link() const { return freelist_link_; }
-  // Sorted.
+  // The pages that were not spilled. Sorted after Finish().
   const std::vector<DirtyRun>& dirty() const { return dirty_; }
+  // The pages that the transaction took. Some may be in freed() too.
+  const std::vector<PageRun>& allocated() const { return allocated_; }
   // The pages that are no longer used, including those that only this
   // transaction used.
   const std::vector<PageRun>& freed() const { return freed_; }
@@ -81,12 +95,27 @@ class Transaction : private NodeSink {
   }
 
  private:
+  // A run that the transaction wrote and no longer needs.
+  struct Spare {
+    PageId first;
+    char* bytes = nullptr;  // in the buffers, if they may be overwritten
+  };
+  // A bucket's element in the bucket of buckets.
+  struct BucketValue {
+    std::string bytes;
+    uint32_t link = 0;
+  };
+
   StatusOr<PageRef> WritePiece(const Piece& piece) override;
   StatusOr<Page> ReadPage(const PageRef& ref) override;
   void FreePage(PageId id) override;
 
-  // dirty_.end() if the transaction did not write the page.
+  bool IsOwn(PageId id) const { return freelist_->TakenBy(id) == this->id(); }
+  // dirty_.end() if the page is not in the buffers.
   std::vector<DirtyRun>::iterator FindDirty(PageId id);
+  void SortDirty();
+  void FreeRun(PageRun run);
+  Spare TakePages(uint64_t count);
   PageId AllocatePages(uint64_t count);
   // `bytes` of `run` are the page; the rest becomes zeros and the checksum.
   void AddDirty(PageId first, std::span<char> run, size_t bytes);
@@ -97,6 +126,7 @@ class Transaction : private NodeSink {
   Status WriteFreelist();
 
   const PageSource source_;
+  PageSource spilled_;  // the file after the last Spill()
   const Options options_;
   Freelist* const freelist_;
   PageBuffers* const buffers_;
@@ -104,12 +134,14 @@ class Transaction : private NodeSink {
   uint32_t root_link_ = 0;
   uint32_t freelist_link_ = 0;
   std::vector<DirtyRun> dirty_;
+  // By their number of pages. No state shows them, so they are reused at once.
+  std::map<uint64_t, std::vector<Spare>> spares_;
+  Arena read_;  // copies of the dirty pages that the current merge has read
+  std::vector<PageRun> allocated_;
   std::vector<PageRun> freed_;
   uint64_t allocated_pages_ = 0;
   uint64_t freed_pages_ = 0;
-  // The changes to the bucket of buckets.
-  std::vector<Change> buckets_;
-  std::deque<std::string> bucket_bytes_;  // their names and values
+  std::map<std::string, BucketValue, std::less<>> buckets_;  // changed ones
 };
 
 }  // namespace strata::engine::btree

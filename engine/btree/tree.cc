@@ -41,6 +41,16 @@ void Prefetch(const PageSource& source, PageId id) {
   PrefetchLines(source.at(id), std::min(source.page_size(), kMostBytes));
 }
 
+// Whether the changes come after a leaf with overflow, which a split would
+// only write again as it is.
+bool FollowFullLeaf(const Page& leaf, uint32_t page_size,
+                    std::span<const Change> changes) {
+  std::string_view last;
+  return leaf.bytes() > page_size && leaf.count() > 0 &&
+         !changes.front().touch && leaf.Key(leaf.count() - 1, &last) &&
+         KeyLess(last, changes.front().key);
+}
+
 Status KindMismatch(const Change& change) {
   return FailedPreconditionError(
       change.flags != 0
@@ -98,15 +108,20 @@ StatusOr<std::optional<Node>> TreeMerge::MergePage(
     int depth) {
   const PageId id = ref.id;
   if (depth > kMaxDepth) return source_->Damaged(id, "the tree is too deep");
-  ASSIGN_OR_RETURN(Page page, Follow(*source_, ref));
+  ASSIGN_OR_RETURN(Page page, sink_->ReadPage(ref));
   std::optional<Node> node;
   if (page.is_leaf()) {
-    ASSIGN_OR_RETURN(node, MergeLeaf(id, page, changes));
-    if (node) node->rightmost = rightmost;
+    const bool follows = rightmost && depth > 0 && !dense_ &&
+                         FollowFullLeaf(page, source_->page_size(), changes);
+    ASSIGN_OR_RETURN(node, MergeLeaf(id, follows ? Page() : page, changes));
+    if (node) {
+      node->rightmost = rightmost;
+      node->follows = follows;
+    }
   } else {
     ASSIGN_OR_RETURN(node, MergeBranch(id, page, changes, rightmost, depth));
   }
-  if (node) sink_->FreePage(id);
+  if (node && !node->follows) sink_->FreePage(id);
   return node;
 }
 
@@ -160,7 +175,8 @@ StatusOr<std::optional<Node>> TreeMerge::MergeBranch(
         std::optional<Node> node,
         MergePage(part.page, part.changes, rightmost && last, depth + 1));
     if (!node) continue;
-    RETURN_IF_ERROR(AddPages(id, page, next, part.child, &children));
+    const int kept_end = part.child + (node->follows ? 1 : 0);
+    RETURN_IF_ERROR(AddPages(id, page, next, kept_end, &children));
     RETURN_IF_ERROR(AddNode(std::move(*node), &children));
     next = part.child + 1;
   }

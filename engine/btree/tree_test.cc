@@ -84,8 +84,9 @@ class Memory {
     value[sizeof(BucketHeader) + 8] = kLeafPage;
     Transaction tx(source(), meta_, &freelist_, &buffers_, {});
     return Commit(
-        &tx,
-        tx.Apply(bucket, {{.key = key, .value = value, .flags = kBucketFlag}}));
+        &tx, tx.Apply(bucket,
+                      std::vector<btree::Change>{
+                          {.key = key, .value = value, .flags = kBucketFlag}}));
   }
 
   PageSource source() {

@@ -34,8 +34,9 @@ namespace strata::engine {
 class Memtable {
  public:
   // `first` is the revision of its first change.
-  Memtable(uint64_t sequence, Revision first)
-      : sequence_(sequence), first_(first) {}
+  Memtable(uint64_t sequence, Revision first,
+           std::shared_ptr<SpareBlocks> spares = nullptr)
+      : sequence_(sequence), first_(first), arena_(std::move(spares)) {}
   ~Memtable();
   Memtable(const Memtable&) = delete;
   Memtable& operator=(const Memtable&) = delete;

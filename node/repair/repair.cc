@@ -463,7 +463,7 @@ class Repair {
                        attempt->draft.Release());
       ASSIGN_OR_RETURN(const auto draft, backend->NewView());
       RETURN_IF_ERROR(
-          store.Open(std::make_unique<engine::ForwardingBackend>(backend), env_,
+          store.Open(std::make_unique<engine::SharedBackend>(backend), env_,
                      staging_->scratch().Path("index"), identity_.level,
                      {.hashes_compactions = false,
                       .yields_disk = false,

@@ -213,9 +213,7 @@ std::optional<Status> LocalReplicator::CommitNow(raft::Entry* entry,
     unsynced_.store(true, std::memory_order_release);
     counters_->log_bytes.store(log_bytes, std::memory_order_relaxed);
   } else {
-    encoded_.clear();
-    raft::AppendEntry(&encoded_, *entry);
-    wal_->AppendEncoded(entry->index, term_, encoded_);
+    wal_->AppendBorrowed(*entry);
     if (logs_state || !InBurst()) wal_->AppendHardState(hard_state());
     RETURN_IF_ERROR(WriteAppended(/*requests=*/1, NeedsSync(sync)));
   }

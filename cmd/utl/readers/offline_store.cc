@@ -20,6 +20,14 @@ class FrozenBackend : public engine::ForwardingBackend {
   using ForwardingBackend::ForwardingBackend;
 
   Status Write(const engine::Batch& /*batch*/) override { return Status::Ok(); }
+  Status WriteParts(const Parts& next) override {
+    engine::Batch part;
+    for (bool more = true; more; part.Clear()) {
+      ASSIGN_OR_RETURN(more, next(&part));
+    }
+    return Status::Ok();
+  }
+  bool streams_parts() const override { return true; }
   Status Sync() override { return Status::Ok(); }
 };
 

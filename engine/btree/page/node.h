@@ -21,6 +21,7 @@ struct Node {
   bool grown = false;
   bool rightmost = false;
   bool touched = false;  // a leaf that is rewritten in any case
+  bool follows = false;  // a new leaf after one that stays as it is
   std::vector<Item> items;
   // A branch left with one child that is itself still a node: its parent must
   // merge it with a sibling, or, at the root, put the child in its place.

@@ -26,7 +26,16 @@ class PageBuffers {
     char* const data = blocks_[at_].data.get() + used_;
     used_ += bytes;
     ++takes_;
+    all_used_ += bytes;
+    ++all_takes_;
     return data;
+  }
+
+  // Whether the pages should be written, so that their memory can be used
+  // again. Small pages are then still in the processor's cache.
+  bool full() const {
+    const bool large = all_used_ > all_takes_ * kLargeLeafBytes;
+    return all_used_ >= (large ? kLargeBlockBytes : kBlockBytes / 4 * 3);
   }
 
   // Returns an empty list, usually with the capacity of a recycled one.
@@ -54,7 +63,7 @@ class PageBuffers {
         break;
     }
     blocks_.resize(kept);
-    at_ = used_ = takes_ = 0;
+    at_ = used_ = takes_ = all_used_ = all_takes_ = 0;
   }
 
  private:
@@ -88,6 +97,9 @@ class PageBuffers {
   size_t at_ = 0;     // the block that is being filled
   size_t used_ = 0;   // bytes used in that block
   size_t takes_ = 0;  // that have used them
+  // The same for all blocks.
+  size_t all_used_ = 0;
+  size_t all_takes_ = 0;
 };
 
 }  // namespace strata::engine::btree

@@ -30,6 +30,10 @@ constexpr uint64_t kTrainingIntervalBytes = 128 << 20;
 constexpr uint64_t kMissedBytesMax = 64 << 10;
 constexpr uint64_t kProbeBytes = 16 << 10;
 
+// A dictionary is committed before its rows, so a write in parts can train one
+// only on its first rows: on this many bytes of them.
+constexpr uint64_t kFirstPartsBytes = 1 << 20;
+
 // How many trainings are due after `written` bytes: one each time that number
 // has quadrupled, and later one for each interval.
 uint64_t TrainingsDue(uint64_t written) {
@@ -79,6 +83,33 @@ CompressionUsage FirstUsage(const View& stored) {
 
 uint64_t RevisionOfKey(std::string_view key) {
   return KeyParts::Of(key).value_or(KeyParts()).main;
+}
+
+// The changes of a batch to the key table. Borrows their bytes.
+struct KeyRows {
+  explicit KeyRows(const Batch& batch) {
+    for (const Batch::Change& change : batch.changes()) {
+      if (change.table != Table::kKey) continue;
+      sorted.emplace_back(change.key, change.value, change.erase);
+      bytes += change.value.size();
+    }
+    SortChanges(&sorted);
+  }
+
+  std::vector<Change> sorted;
+  uint64_t bytes = 0;  // of the values
+};
+
+// Adds the other changes of `batch` to `out`, which borrows their values.
+void AddOtherTables(const Batch& batch, Batch* out) {
+  for (const Batch::Change& change : batch.changes()) {
+    if (change.table == Table::kKey) continue;
+    if (change.erase) {
+      out->Erase(change.table, change.key);
+    } else {
+      out->PutBorrowed(change.table, change.key, change.value);
+    }
+  }
 }
 
 // The rows that one step compresses again, in their plain form.
@@ -144,13 +175,9 @@ class CompressedBackend final : public Backend, public Convertible {
     ASSIGN_OR_RETURN(std::shared_ptr<const View> view, NewPlainView());
     return view;
   }
-  Status Write(const Batch& batch) override {
-    RETURN_IF_ERROR(failed_);
-    RETURN_IF_ERROR(CheckBatch(batch));
-    Status status = batch.empty() ? file_->Write(batch) : TryWrite(batch);
-    if (IsDamage(status)) failed_ = status;
-    return status;
-  }
+  Status Write(const Batch& batch) override { return WriteAll(batch, nullptr); }
+  Status WriteParts(const Parts& next) override;
+  bool streams_parts() const override { return true; }
   Status Sync() override { return failed_.ok() ? file_->Sync() : failed_; }
   Status Check(const Report& report) override;
   Status WriteSnapshot(const View& view, const Sink& sink) override {
@@ -183,7 +210,16 @@ class CompressedBackend final : public Backend, public Convertible {
 
  private:
   StatusOr<std::shared_ptr<const PlainView>> NewPlainView();
-  Status TryWrite(const Batch& batch);
+  // Writes `first`, and then the parts of `rest` unless that is null.
+  Status WriteAll(const Batch& first, const Parts& rest);
+  Status TryWrite(const Batch& first, const Parts& rest);
+  // `rows` are those of `first`.
+  Status AddParts(const Batch& first, KeyRows rows, const Parts& rest,
+                  Draft* draft, CompressionUsage* usage);
+  Status AddLateRows(const Batch& late, Draft* draft, CompressionUsage* usage);
+  Status MergeWritten(const KeyRows& rows, RowMerge* merge,
+                      CompressionUsage* usage);
+  Status WriteBuckets(const std::vector<BucketChanges>& buckets);
   Status UpgradeFormat();
   Status TrainIfDue(const std::vector<Change>& rows, uint64_t bytes);
   Status Train(const std::vector<Change>& rows, uint64_t bytes);
@@ -192,7 +228,11 @@ class CompressedBackend final : public Backend, public Convertible {
   // Adds sorted `rows` to `stored` in their stored form, and updates `usage`.
   Status EncodeRows(const std::vector<Change>& rows, bool compress,
                     Batch* stored, CompressionUsage* usage);
+  Status MergeRows(const std::vector<Change>& rows, bool compress,
+                   RowMerge* merge);
   StatusOr<StoredRow> Encode(const Change& row);
+  using Fill = std::function<Status(Draft* draft, CompressionUsage* usage)>;
+  Status CommitDraft(const Fill& fill, CompressionUsage usage);
   Status Commit(const Batch& stored, CompressionUsage usage);
   void PublishDictionaries();
   Status UpdateCopies();
@@ -235,42 +275,114 @@ StatusOr<std::shared_ptr<const PlainView>> CompressedBackend::NewPlainView() {
                                            decompressor_);
 }
 
-Status CompressedBackend::TryWrite(const Batch& batch) {
-  if (!upgraded_) RETURN_IF_ERROR(UpgradeFormat());
-  Batch stored;
-  std::vector<Change> rows;
-  uint64_t bytes = 0;
-  for (const Batch::Change& change : batch.changes()) {
-    if (change.table == Table::kKey) {
-      rows.push_back(
-          {.key = change.key, .value = change.value, .erase = change.erase});
-      bytes += change.value.size();
-    } else if (change.erase) {
-      stored.Erase(change.table, change.key);
-    } else {
-      stored.PutBorrowed(change.table, change.key, change.value);
+Status CompressedBackend::WriteParts(const Parts& next) {
+  RETURN_IF_ERROR(failed_);
+  Batch first, part;
+  bool more = true;
+  for (uint64_t bytes = 0; more && bytes < kFirstPartsBytes; part.Clear()) {
+    ASSIGN_OR_RETURN(more, next(&part));
+    first.Append(part);
+    for (const Batch::Change& change : part.changes()) {
+      bytes += change.key.size() + change.value.size();
     }
   }
-  SortChanges(&rows);
-  CompressionUsage usage = usage_;
-  if (enabled_) {
-    RETURN_IF_ERROR(TrainIfDue(rows, bytes));
-    usage.written_bytes += bytes;
-  } else if (const auto put = std::ranges::find(rows, false, &Change::erase);
-             put != rows.end() &&
-             (!usage.plain_from || put->key < *usage.plain_from)) {
-    usage.plain_from = put->key;
+  return more ? WriteAll(first, next) : Write(first);
+}
+
+Status CompressedBackend::WriteAll(const Batch& first, const Parts& rest) {
+  RETURN_IF_ERROR(failed_);
+  RETURN_IF_ERROR(CheckBatch(first));
+  if (first.empty()) return file_->Write(first);
+  bool refused = false;
+  const auto checked = [&](Batch* part) -> StatusOr<bool> {
+    StatusOr<bool> more = rest(part);
+    refused = !more.ok();
+    if (more.ok()) RETURN_IF_ERROR(CheckBatch(*part));
+    return more;
+  };
+  Status status = TryWrite(first, rest ? Parts(checked) : Parts());
+  if (IsDamage(status) && !refused) failed_ = status;
+  return status;
+}
+
+Status CompressedBackend::TryWrite(const Batch& first, const Parts& rest) {
+  if (!upgraded_) RETURN_IF_ERROR(UpgradeFormat());
+  KeyRows rows(first);
+  if (enabled_) RETURN_IF_ERROR(TrainIfDue(rows.sorted, rows.bytes));
+  const auto fill = [&](Draft* draft, CompressionUsage* usage) {
+    return AddParts(first, std::move(rows), rest, draft, usage);
+  };
+  return CommitDraft(fill, usage_);
+}
+
+// One merge takes the rows as long as they ascend, so groups span the parts.
+Status CompressedBackend::AddParts(const Batch& first, KeyRows rows,
+                                   const Parts& rest, Draft* draft,
+                                   CompressionUsage* usage) {
+  ASSIGN_OR_RETURN(const auto view, file_->NewView());
+  const State& state = StateOf(*view);
+  Batch stored, part, late;
+  RowMerge merge(&state.verifying_source(), &state.table(Table::kKey), &stored,
+                 usage);
+  std::string last;
+  AddOtherTables(first, &stored);
+  for (bool more = rest != nullptr;;) {
+    if (late.empty() && !rows.sorted.empty() && rows.sorted[0].key > last) {
+      RETURN_IF_ERROR(MergeWritten(rows, &merge, usage));
+      last = rows.sorted.back().key;
+    } else if (!rows.sorted.empty()) {
+      late.Append(part);
+    }
+    if (!more) break;
+    RETURN_IF_ERROR(draft->Add(stored));
+    stored.Clear();
+    part.Clear();
+    ASSIGN_OR_RETURN(more, rest(&part));
+    rows = KeyRows(part);
+    AddOtherTables(part, &stored);
   }
-  RETURN_IF_ERROR(EncodeRows(rows, enabled_, &stored, &usage));
-  return Commit(stored, std::move(usage));
+  RETURN_IF_ERROR(merge.Finish());
+  RETURN_IF_ERROR(draft->Add(stored));
+  return late.empty() ? Status::Ok() : AddLateRows(late, draft, usage);
+}
+
+// Merges the key table's rows of `late` with all that the draft has.
+Status CompressedBackend::AddLateRows(const Batch& late, Draft* draft,
+                                      CompressionUsage* usage) {
+  Batch stored;
+  RETURN_IF_ERROR(draft->ReadKeyTable(
+      [&](const PageSource& source, const Bucket& table) -> Status {
+        RowMerge merge(&source, &table, &stored, usage);
+        RETURN_IF_ERROR(MergeWritten(KeyRows(late), &merge, usage));
+        return merge.Finish();
+      }));
+  return draft->Add(stored);
+}
+
+Status CompressedBackend::MergeWritten(const KeyRows& rows, RowMerge* merge,
+                                       CompressionUsage* usage) {
+  const std::vector<Change>& sorted = rows.sorted;
+  if (enabled_) {
+    usage->written_bytes += rows.bytes;
+  } else if (const auto put = std::ranges::find(sorted, false, &Change::erase);
+             put != sorted.end() &&
+             (!usage->plain_from || put->key < *usage->plain_from)) {
+    usage->plain_from = put->key;
+  }
+  return MergeRows(sorted, enabled_, merge);
+}
+
+Status CompressedBackend::WriteBuckets(
+    const std::vector<BucketChanges>& buckets) {
+  return file_->WriteDraft(
+      [&buckets](Draft* draft) { return draft->AddCompressed(buckets); });
 }
 
 // bbolt falls back to the other meta if it does not know the version of one.
 // So two commits that change no table give both metas the new version.
 Status CompressedBackend::UpgradeFormat() {
-  RETURN_IF_ERROR(has_catalog_
-                      ? Commit({}, usage_)
-                      : file_->WriteCompressed({}, {{kDictionaryBucket, {}}}));
+  RETURN_IF_ERROR(has_catalog_ ? Commit({}, usage_)
+                               : WriteBuckets({{kDictionaryBucket, {}}}));
   RETURN_IF_ERROR(Commit({}, usage_));
   upgraded_ = true;
   logger_->Info(
@@ -307,7 +419,7 @@ Status CompressedBackend::Train(const std::vector<Change>& rows,
       DictionaryCopyValue(*dictionary, view->state().meta().page_size);
   const std::vector<Change> puts = {{.key = copy_key, .value = copy},
                                     {.key = key, .value = value}};
-  RETURN_IF_ERROR(file_->WriteCompressed({}, {{kDictionaryBucket, puts}}));
+  RETURN_IF_ERROR(WriteBuckets({{kDictionaryBucket, puts}}));
   dictionaries_[id] = *std::move(loaded);
   PublishDictionaries();
   newest_ = id;
@@ -323,18 +435,24 @@ Status CompressedBackend::EncodeRows(const std::vector<Change>& rows,
   const State& state = StateOf(*view);
   RowMerge merge(&state.verifying_source(), &state.table(Table::kKey), stored,
                  usage);
+  RETURN_IF_ERROR(MergeRows(rows, compress, &merge));
+  return merge.Finish();
+}
+
+Status CompressedBackend::MergeRows(const std::vector<Change>& rows,
+                                    bool compress, RowMerge* merge) {
   for (const Change& row : rows) {
     if (row.erase) {
       has_erased_ = true;
-      RETURN_IF_ERROR(merge.Erase(row.key));
+      RETURN_IF_ERROR(merge->Erase(row.key));
     } else if (compress) {
       ASSIGN_OR_RETURN(const StoredRow encoded, Encode(row));
-      RETURN_IF_ERROR(merge.Put(row.key, encoded));
+      RETURN_IF_ERROR(merge->Put(row.key, encoded));
     } else {
-      RETURN_IF_ERROR(merge.PutPlain(row.key, row.value));
+      RETURN_IF_ERROR(merge->PutPlain(row.key, row.value));
     }
   }
-  return merge.Finish();
+  return Status::Ok();
 }
 
 StatusOr<StoredRow> CompressedBackend::Encode(const Change& row) {
@@ -348,8 +466,15 @@ StatusOr<StoredRow> CompressedBackend::Encode(const Change& row) {
   return stored;
 }
 
-// Also removes the older dictionaries that no row needs any more.
 Status CompressedBackend::Commit(const Batch& stored, CompressionUsage usage) {
+  return CommitDraft(
+      [&stored](Draft* draft, CompressionUsage*) { return draft->Add(stored); },
+      std::move(usage));
+}
+
+// Also removes the older dictionaries that no row needs any more.
+Status CompressedBackend::CommitDraft(const Fill& fill,
+                                      CompressionUsage usage) {
   const auto unused = [&](const auto& entry) {
     return entry.first != newest_ && !usage.rows.contains(entry.first);
   };
@@ -359,21 +484,24 @@ Status CompressedBackend::Commit(const Batch& stored, CompressionUsage usage) {
     erased.push_back(
         {.key = keys.Copy(DictionaryKey(id)), .value = {}, .erase = true});
   };
-  for (const auto& entry : dictionaries_) {
-    if (!unused(entry)) continue;
-    // In an older file, that ID may be another dictionary's.
-    const DictionaryId copy = CopyIdOf(entry.first);
-    if (!dictionaries_.contains(copy)) erase(copy);
-    erase(entry.first);
-  }
-  const std::map<std::string, std::string> records = usage.Encode();
-  std::vector<Change> totals;
-  totals.reserve(records.size());
-  for (const auto& [key, value] : records) {
-    totals.push_back({.key = key, .value = value});
-  }
-  RETURN_IF_ERROR(file_->WriteCompressed(
-      stored, {{kDictionaryBucket, erased}, {kUsageBucket, totals}}));
+  RETURN_IF_ERROR(file_->WriteDraft([&](Draft* draft) -> Status {
+    RETURN_IF_ERROR(fill(draft, &usage));
+    for (const auto& entry : dictionaries_) {
+      if (!unused(entry)) continue;
+      // In an older file, that ID may be another dictionary's.
+      const DictionaryId copy = CopyIdOf(entry.first);
+      if (!dictionaries_.contains(copy)) erase(copy);
+      erase(entry.first);
+    }
+    const std::map<std::string, std::string> records = usage.Encode();
+    std::vector<Change> totals;
+    totals.reserve(records.size());
+    for (const auto& [key, value] : records) {
+      totals.push_back({.key = key, .value = value});
+    }
+    return draft->AddCompressed(
+        {{kDictionaryBucket, erased}, {kUsageBucket, totals}});
+  }));
   if (std::erase_if(dictionaries_, unused) > 0) PublishDictionaries();
   std::erase_if(retired_, [&](auto id) { return !dictionaries_.contains(id); });
   usage_ = std::move(usage);
