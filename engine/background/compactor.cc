@@ -57,6 +57,8 @@ constexpr Duration kReaderPatience = std::chrono::milliseconds(250);
 constexpr uint64_t kFirstSliceSteps = 4;
 constexpr uint64_t kSliceGrowth = 4;
 constexpr uint64_t kCloseSliceSteps = 64;
+// The list of this many changes takes 64 MiB.
+constexpr uint64_t kMaxSliceChanges = 4 << 20;
 // See Compactor::Close. The steps bound it on a clock that does not advance.
 constexpr Duration kCloseTime = std::chrono::milliseconds(100);
 constexpr Duration kLongestCloseTime = std::chrono::seconds(1);
@@ -416,7 +418,8 @@ void Compactor::ListSome() {
   for (const RemovedChange& change : removed) slice_.removed.Add(change);
   slice_.changes += removed.size();
   slice_.is_last = *through;
-  slice_.listed = *through || ++slice_.steps >= slice_steps_;
+  slice_.listed = *through || ++slice_.steps >= slice_steps_ ||
+                  slice_.changes >= kMaxSliceChanges;
 }
 
 // A batch covers up to batch_ places in the key table. Adjacent changes count
@@ -533,7 +536,7 @@ void Compactor::EndSlice(Compaction* job) {
   progress_ = AfterSlice();
   slice_ = {.end = progress_.key};
   if (!ends_stage) {
-    slice_steps_ *= kSliceGrowth;
+    if (slice_steps_ < UINT64_MAX / kSliceGrowth) slice_steps_ *= kSliceGrowth;
     return;
   }
   logger_->Debug("finished a compaction stage",

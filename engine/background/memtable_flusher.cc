@@ -15,6 +15,25 @@ constexpr auto kCommitBounds = DoublingBounds<14>(0.001);  // etcd's
 // A smaller flush says little about the space that rows take.
 constexpr uint64_t kLeastMeasuredBytes = 256 << 10;
 constexpr double kMostStoredPerByte = 2.5;
+// A memtable with more changes is written in parts.
+constexpr uint64_t kWholeRows = 1 << 15;
+
+// Adds a part's worth of rows. Returns false after the last one.
+StatusOr<bool> AddRows(Memtable::Cursor* rows, Batch* part) {
+  constexpr size_t kPartRows = 4096, kPartBytes = 1 << 20;
+  for (size_t i = 0, bytes = 0; i < kPartRows && bytes < kPartBytes; ++i) {
+    ASSIGN_OR_RETURN(const bool valid, rows->Next());
+    if (!valid) return false;
+    const RevisionKey key(rows->id(), rows->tombstone());
+    if (rows->stays()) {
+      part->PutBorrowed(Table::kKey, key.view(), rows->row());
+    } else {
+      part->Put(Table::kKey, key.view(), rows->row());
+    }
+    bytes += rows->row().size();
+  }
+  return true;
+}
 
 }  // namespace
 
@@ -196,12 +215,26 @@ Status MemtableFlusher::TryWriteFrozen() {
 }
 
 Status MemtableFlusher::WriteMemtable(const Memtable& memtable) {
-  Batch batch = memtable.ToBatch(options_.level);
-  RETURN_IF_ERROR(
-      FlushTimes(*keyspace_->CurrentState()->view, memtable, &batch));
+  Memtable::Cursor rows(&memtable, {}, memtable.end());
+  const Backend::Parts next = [&](Batch* part) -> StatusOr<bool> {
+    ASSIGN_OR_RETURN(const bool more, AddRows(&rows, part));
+    if (more) return true;
+    memtable.AddRecordsTo(options_.level, part);
+    RETURN_IF_ERROR(
+        FlushTimes(*keyspace_->CurrentState()->view, memtable, part));
+    return false;
+  };
   const auto before = static_cast<double>(RowBytes(backend_->Sizes()));
-  RETURN_IF_ERROR(backend_->Write(batch));
-  if (memtable.bytes() >= kLeastMeasuredBytes) {
+  if (memtable.changes() <= kWholeRows) {
+    Batch batch;
+    for (bool more = true; more;) {
+      ASSIGN_OR_RETURN(more, next(&batch));
+    }
+    RETURN_IF_ERROR(backend_->Write(batch));
+  } else {
+    RETURN_IF_ERROR(backend_->WriteParts(next));
+  }
+  if (memtable.bytes() >= kLeastMeasuredBytes && !memtable.has_deleted_keys()) {
     const auto after = static_cast<double>(RowBytes(backend_->Sizes()));
     stored_per_byte_ =
         std::clamp((after - before) / static_cast<double>(memtable.bytes()),

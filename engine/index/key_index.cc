@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 
 #include "base/check.h"
 #include "base/format.h"
@@ -60,12 +61,14 @@ void KeyIndex::Reset(Layers runs, SweepState swept) {
   layers_ = std::move(runs);
   newest_ = layers_.empty() ? Revision() : layers_.back()->summary().last;
   changes_ = 0;
+  split_layers_ = 0;
   swept_ = swept;
   AddDelta();
 }
 
 void KeyIndex::Swap(KeyIndex* other) {
   std::swap(*this, *other);
+  lent_.merge(other->lent_);
   generation_ = other->generation_ = generation_ + other->generation_;
 }
 
@@ -79,19 +82,21 @@ void KeyIndex::BeginChange(ChangeId id) {
 }
 
 template <typename Complete>
-[[gnu::flatten]] Status KeyIndex::Add(KeyRecord* change,
+[[gnu::flatten]] Status KeyIndex::Add(KeyRecord* change, const KeyState* known,
                                       const Complete& complete) {
   const HashedKey key(change->key);
-  WarmFilters(layers_, key);
+  if (known == nullptr) WarmFilters(layers_, key);
   Delta::Place place = delta_->LocateToAdd(key.key);
   KeyState previous;
-  if (const KeyState* const known = place.newest()) {
+  if (place.newest() != nullptr) known = place.newest();
+  if (known != nullptr) {
     previous = *known;
   } else {
     RecordBuffer buffer;
     KeyRecord record;
     ASSIGN_OR_RETURN(const bool found,
-                     FindIn(frozen(), key, EndOf(newest_), &buffer, &record));
+                     FindIn(LayerSpan(layers_).first(layers_.size() - 1), key,
+                            EndOf(newest_), &buffer, &record));
     if (found) previous = record.newest;
   }
   if (previous.id >= change->newest.id) [[unlikely]] {
@@ -114,7 +119,7 @@ template <typename Complete>
 
 StatusOr<KeyState> KeyIndex::Put(std::string_view key, ChangeId id,
                                  std::string_view value, LeaseId lease,
-                                 const Encode& encode) {
+                                 const Encode& encode, const KeyState* known) {
   BeginChange(id);
   KeyRecord change = {.key = key,
                       .newest = {.id = id},
@@ -122,7 +127,7 @@ StatusOr<KeyState> KeyIndex::Put(std::string_view key, ChangeId id,
                       .value = value,
                       .detail = RowDetail::kValue};
   KeyState& state = change.newest;
-  RETURN_IF_ERROR(Add(&change, [&](const KeyState& previous) {
+  RETURN_IF_ERROR(Add(&change, known, [&](const KeyState& previous) {
     state.create_revision =
         previous.tombstone() ? id.main : previous.create_revision;
     state.version = previous.version + 1;
@@ -132,16 +137,71 @@ StatusOr<KeyState> KeyIndex::Put(std::string_view key, ChangeId id,
   return state;
 }
 
-StatusOr<bool> KeyIndex::Delete(std::string_view key, ChangeId id) {
+StatusOr<bool> KeyIndex::Delete(std::string_view key, ChangeId id,
+                                const KeyState* known) {
   BeginChange(id);
   KeyRecord change = {.key = key, .newest = {.id = id}};
-  RETURN_IF_ERROR(Add(
-      &change, [](const KeyState& previous) { return !previous.tombstone(); }));
+  RETURN_IF_ERROR(Add(&change, known, [](const KeyState& previous) {
+    return !previous.tombstone();
+  }));
   return change.live_before;
 }
 
 Status KeyIndex::Restore(KeyRecord row) {
-  return Add(&row, [](const KeyState& /*previous*/) { return true; });
+  return Add(&row, nullptr, [](const KeyState& /*previous*/) { return true; });
+}
+
+bool KeyIndex::DeltaHas(std::string_view begin, std::string_view end) const {
+  return delta_->RankOf(begin)->position <
+         (end.empty() ? delta_->positions() : delta_->RankOf(end)->position);
+}
+
+Layers KeyIndex::Lend(std::string_view begin, std::string_view end) {
+  if (DeltaHas(begin, end)) SplitDelta();
+  Layers layers(layers_.begin(), layers_.end() - 1);
+  for (std::shared_ptr<const Layer>& layer : layers) {
+    const std::optional<uint64_t> id = layer->file_id();
+    if (!id) continue;
+    // This pointer counts only the borrowers.
+    std::shared_ptr<const Layer> lent = lent_[*id].lock();
+    if (lent.get() != layer.get()) {
+      lent = {std::make_shared<std::shared_ptr<const Layer>>(layer),
+              layer.get()};
+      lent_[*id] = lent;
+    }
+    layer = std::move(lent);
+  }
+  return layers;
+}
+
+// The delta may stay above the revision's deletion while they share no key.
+void KeyIndex::Delete(DeletedKeys::Pointer keys) {
+  if (deletion_ == nullptr || deletion_->full() ||
+      deletion_->summary().last != keys->first().main ||
+      DeltaHas(keys->begin(), keys->end())) {
+    if (delta_->positions() > 0) SplitDelta();
+    auto layer = std::make_shared<DeletionLayer>();
+    deletion_ = layer.get();
+    layers_.insert(layers_.end() - 1, std::move(layer));
+    ++split_layers_;
+  }
+  newest_ = keys->first().main;
+  changes_ += keys->size();
+  deletion_->Add(std::move(keys));
+  ++generation_;
+}
+
+std::shared_ptr<const Layer> KeyIndex::SplitDelta() {
+  AddDelta();
+  ++split_layers_;
+  return layers_[layers_.size() - 2];
+}
+
+void KeyIndex::EndSplit() {
+  if (!is_split()) return;
+  if (delta_->positions() > 0) AddDelta();
+  split_layers_ = 0;
+  deletion_ = nullptr;
 }
 
 // --- reads ---
@@ -195,6 +255,26 @@ StatusOr<std::optional<KeyState>> KeyIndex::Get(std::string_view key,
   KeyRecord record;
   ASSIGN_OR_RETURN(const bool found, Find(key, EndOf(at), &buffer, &record));
   return found && record.live() ? std::optional(record.newest) : std::nullopt;
+}
+
+Status KeyIndex::FindAdjacent(std::span<const std::string_view> keys,
+                              std::vector<KeyState>* states) const {
+  const auto ascending = static_cast<size_t>(
+      std::ranges::adjacent_find(keys, std::greater_equal()) - keys.begin());
+  if (ascending < keys.size() / 2) return Status::Ok();
+  MergeCursor cursor(layers_, /*reverse=*/false);
+  RETURN_IF_ERROR(cursor.Seek(keys.front()));
+  uint64_t steps = kStepsPerSearch;  // that may be taken
+  for (const std::string_view key : keys.first(ascending)) {
+    int order = 1;
+    while (cursor.Valid() && (order = cursor.key().compare(key)) < 0) {
+      if (steps-- == 0) return Status::Ok();
+      RETURN_IF_ERROR(cursor.Next());
+    }
+    states->push_back(order == 0 ? cursor[0].newest : KeyState());
+    steps += kStepsPerSearch / 2;
+  }
+  return Status::Ok();
 }
 
 void KeyIndex::Warm(std::span<const std::string_view> keys,
@@ -339,13 +419,14 @@ void KeyIndex::AddDelta() {
   auto delta = std::make_shared<Delta>();
   delta_ = delta.get();
   layers_.push_back(std::move(delta));
+  deletion_ = nullptr;
   freeze_wanted_ = false;
   ++generation_;
 }
 
 void KeyIndex::Freeze(Revision complete) {
   freeze_wanted_ = true;
-  if (newest_ > complete) return;
+  if (newest_ > complete || is_split()) return;
   delta_->EndAt(complete);
   AddDelta();
 }
@@ -371,6 +452,11 @@ uint64_t KeyIndex::file_bytes() const {
   for (const auto& layer : layers_)
     bytes += layer->file_id() ? layer->bytes() : 0;
   return bytes;
+}
+
+std::vector<uint64_t> KeyIndex::LentFiles() {
+  std::erase_if(lent_, [](const auto& lent) { return lent.second.expired(); });
+  return std::ranges::to<std::vector>(std::views::keys(lent_));
 }
 
 Status KeyIndex::damage() const {

@@ -1,12 +1,14 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
+#include "engine/index/deletion_layer.h"
 #include "engine/index/delta.h"
 #include "engine/index/layer.h"
 #include "engine/requests.h"
@@ -32,6 +34,9 @@ struct SweepState {
 // A read takes the key's last change up to its revision from the highest layer
 // that has one. The owner merges frozen layers (layer_merge.h) and calls
 // Replace.
+//
+// A large revision is split over several layers. They count as frozen only once
+// it has ended, so that a merge never takes a part of it for the whole.
 //
 // Not thread-safe: the owner's lock guards it, shared for the const methods.
 // The only error is DataLoss, for a damaged part of a file. A method that fails
@@ -61,13 +66,26 @@ class KeyIndex {
   // --- changes ---
 
   // `encode`, unless null, is given the key's new state and returns its
-  // KeyState::checksum.
+  // KeyState::checksum. `known`, unless null, is the key's current state, which
+  // saves a search.
   using Encode = std::function<uint32_t(const KeyState&)>;
   StatusOr<KeyState> Put(std::string_view key, ChangeId id,
                          std::string_view value = {}, LeaseId lease = {},
-                         const Encode& encode = nullptr);
+                         const Encode& encode = nullptr,
+                         const KeyState* known = nullptr);
   // False, without a change, if the key does not exist.
-  StatusOr<bool> Delete(std::string_view key, ChangeId id);
+  StatusOr<bool> Delete(std::string_view key, ChangeId id,
+                        const KeyState* known = nullptr);
+  // Returns immutable layers with all changes of [begin, end), for
+  // DeletedKeys::Select. An empty `end` is no bound. May split the revision.
+  Layers Lend(std::string_view begin, std::string_view end);
+  // Adds what was selected from them. Splits the revision.
+  void Delete(DeletedKeys::Pointer keys);
+  // Begins a new delta within a revision, and returns the old one.
+  std::shared_ptr<const Layer> SplitDelta();
+  bool is_split() const { return split_layers_ > 0; }
+  // Call after a revision that may have been split.
+  void EndSplit();
   // Adds the newest change of `row`, which comes from the key table. It may be
   // the tombstone of a missing key, which an interrupted compaction leaves.
   // Each key's changes must come in order; keys may come in any order.
@@ -87,6 +105,10 @@ class KeyIndex {
   // Nothing if the key does not exist at `at`.
   StatusOr<std::optional<KeyState>> Get(std::string_view key,
                                         Revision at) const;
+  // Appends the current states of the first `keys`, for as long as they ascend
+  // and are so close that a walk is quicker than a search for each.
+  Status FindAdjacent(std::span<const std::string_view> keys,
+                      std::vector<KeyState>* states) const;
   // Prefetches what changes of `keys` will read. See Layer::Warm.
   void Warm(std::span<const std::string_view> keys, bool from_disk) const;
 
@@ -131,7 +153,7 @@ class KeyIndex {
   // --- layers ---
 
   LayerSpan frozen() const {
-    return LayerSpan(layers_).first(layers_.size() - 1);
+    return LayerSpan(layers_).first(layers_.size() - 1 - split_layers_);
   }
   const Delta& delta() const { return *delta_; }
   // Leaves out the top layers that have no change up to `at`.
@@ -141,6 +163,9 @@ class KeyIndex {
   // Changes whenever the list of layers does.
   uint64_t generation() const { return generation_; }
   uint64_t file_bytes() const;
+  // The files that Lend has returned and that are still read, even if a merge
+  // or a rebuild has replaced them.
+  std::vector<uint64_t> LentFiles();
   // The first damage that any method has found; OK if there was none.
   Status damage() const;
 
@@ -156,15 +181,21 @@ class KeyIndex {
 
  private:
   void AddDelta();
+  bool DeltaHas(std::string_view begin, std::string_view end) const;
   void BeginChange(ChangeId id);
   // `complete` is given the key's previous state, and fills in `change`. It
   // returns whether to add that.
   template <typename Complete>
-  Status Add(KeyRecord* change, const Complete& complete);
+  Status Add(KeyRecord* change, const KeyState* known,
+             const Complete& complete);
 
   Options options_;
   Layers layers_;
   Delta* delta_ = nullptr;  // the last of layers_
+  // The layers below the delta that may have changes of the open revision.
+  size_t split_layers_ = 0;
+  DeletionLayer* deletion_ = nullptr;  // the last of those, or null
+  std::map<uint64_t, std::weak_ptr<const Layer>> lent_;  // by file id
   uint64_t generation_ = 0;
   bool freeze_wanted_ = false;
   uint64_t changes_ = 0;

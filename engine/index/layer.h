@@ -96,8 +96,9 @@ class LayerCursor {
   bool walk_ended_ = false;
 };
 
-// The changes of a span of revisions, sorted by key: a Delta or a SortedRun.
-// Const methods may be called concurrently. The only error is DataLoss.
+// The changes of a span of revisions, sorted by key: a Delta, a SortedRun or a
+// DeletionLayer. Const methods may be called concurrently. The only error is
+// DataLoss.
 class Layer {
  public:
   // Where a key is, or would be.

@@ -122,6 +122,10 @@ LayerSummary Total(LayerSpan layers) {
   return total;
 }
 
+bool SharesRevision(LayerSpan layers, size_t i) {
+  return layers[i]->summary().first <= layers[i - 1]->summary().last;
+}
+
 size_t ChooseBySize(LayerSpan layers) {
   // Three newer layers of about the same size reach 2.5, and two do not.
   const double ratio = layers.size() > kManyLayers ? 1 : 2.5;

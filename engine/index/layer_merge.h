@@ -57,6 +57,10 @@ class LayerMerge {
 // The sum of the counts in the layers' summaries.
 LayerSummary Total(LayerSpan layers);
 
+// Whether the layers before and from `i` on have changes of the same revision.
+// REQUIRES: 0 < i < layers.size()
+bool SharesRevision(LayerSpan layers, size_t i);
+
 // Each of these returns how many of the newest layers to merge; 0 for none.
 
 // Merges a layer once the newer ones are a few times as large. So a change is

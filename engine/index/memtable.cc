@@ -13,15 +13,27 @@ namespace strata::engine {
 
 Memtable::~Memtable() = default;
 
-char* Memtable::Append(ChangeId id, size_t value_bytes, bool tombstone) {
-  const Revision next = first_ + static_cast<int64_t>(starts_.size());
-  if (id.main == next) {
-    CHECK_EQ(id.sub, 0u);
+inline void Memtable::BeginChange(ChangeId id) {
+  if (id.main == end()) {
     starts_.Append(values_.size());
-  } else {
-    CHECK_EQ(id.main, next - 1);
-    CHECK_EQ(starts_[starts_.size() - 1] + id.sub, values_.size());
+    next_sub_ = 0;
   }
+  CHECK_EQ(id.main, end() - 1);
+  CHECK_EQ(id.sub, next_sub_);
+}
+
+void Memtable::Append(DeletedKeys::Pointer keys) {
+  constexpr size_t kStretchBytes = 256;
+  BeginChange(keys->first());
+  next_sub_ += keys->size();
+  CountChange(kStretchBytes + keys->begin().size() + keys->end().size());
+  changes_.store(changes() + keys->size() - 1, std::memory_order_relaxed);
+  stretches_.Append({std::move(keys), values_.size()});
+}
+
+char* Memtable::Append(ChangeId id, size_t value_bytes, bool tombstone) {
+  BeginChange(id);
+  ++next_sub_;
   char* data = arena_.Allocate(value_bytes);
   // The next change is likely to have about this size.
   PrefetchLines(data + value_bytes, value_bytes < 256 ? 256 : 1024);
@@ -58,11 +70,40 @@ void Memtable::CountChange(size_t bytes) {
                std::memory_order_relaxed);
 }
 
+size_t Memtable::StretchesBefore(ChangeId id) const {
+  size_t low = 0;
+  for (size_t high = stretches_.size(); low < high;) {
+    const size_t middle = (low + high) / 2;
+    const DeletedKeys& keys = *stretches_[middle].keys;
+    if (keys.IdAt(keys.size()) <= id) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return low;
+}
+
+inline std::pair<size_t, bool> Memtable::PlaceOf(ChangeId id) const {
+  if (has_deleted_keys()) [[unlikely]] {
+    const size_t before = StretchesBefore(id);
+    if (before < stretches_.size() && stretches_[before].keys->first() <= id) {
+      return {stretches_[before].values, false};
+    }
+    if (before > 0) {
+      const Stretch& last = stretches_[before - 1];
+      const ChangeId end = last.keys->IdAt(last.keys->size());
+      if (end.main == id.main) return {last.values + id.sub - end.sub, true};
+    }
+  }
+  return {starts_[static_cast<size_t>(id.main - first_)] + id.sub, true};
+}
+
 std::optional<std::string_view> Memtable::Find(ChangeId id) const {
   const auto revision = static_cast<size_t>(id.main - first_);
   if (!Covers(id.main) || revision >= starts_.size()) return std::nullopt;
-  const size_t at = starts_[revision] + id.sub;
-  if (at >= values_.size()) return std::nullopt;
+  const auto [at, stored] = PlaceOf(id);
+  if (!stored || at >= values_.size()) return std::nullopt;
   const Value& value = values_[at];
   return std::string_view(value.data, value.size);
 }
@@ -80,12 +121,56 @@ void Memtable::PrefetchAfter(ChangeId id) const {
                 std::min(value.size + kSlackBytes, kMaxRowBytes));
 }
 
-size_t Memtable::CountAt(Revision main) const {
-  const size_t values = values_.size();  // first, as in ForEach
-  const size_t revisions = starts_.size();
-  const auto i = static_cast<size_t>(main - first_);
-  if (i >= revisions) return 0;
-  return (i + 1 < revisions ? starts_[i + 1] : values) - starts_[i];
+Memtable::Cursor::Cursor(const Memtable* memtable, ChangeId from, Revision end)
+    : memtable_(memtable),
+      end_(std::min(end, memtable->first_ + static_cast<int64_t>(revisions_))),
+      next_(std::max(from, ChangeId{memtable->first_, 0})),
+      value_(next_.main < end_ ? memtable->PlaceOf(next_).first : 0),
+      stretch_(memtable->StretchesBefore(next_)) {}
+
+StatusOr<bool> Memtable::Cursor::Next() {
+  for (; next_.main < end_; next_ = {next_.main + 1, 0}) {
+    if (stretch_ < memtable_->stretches_.size()) {
+      const DeletedKeys& keys = *memtable_->stretches_[stretch_].keys;
+      if (keys.first() <= next_) return NextDeleted(keys);
+    }
+    const auto later = static_cast<size_t>(next_.main - memtable_->first_) + 1;
+    const size_t stop =
+        later < revisions_ ? memtable_->starts_[later] : values_;
+    if (value_ < stop) {
+      const Value& value = memtable_->values_[value_++];
+      tombstone_ = value.tombstone;
+      row_ = {value.data, value.size};
+      ++next_.sub;
+      return true;
+    }
+    value_ = stop;
+  }
+  return false;
+}
+
+// The cursor of the keys does not end before their number is reached.
+StatusOr<bool> Memtable::Cursor::NextDeleted(const DeletedKeys& keys) {
+  const uint64_t rank = next_.sub - keys.first().sub;
+  if (deleted_) {
+    RETURN_IF_ERROR(deleted_->Next().status());
+  } else {
+    std::string from;
+    if (rank > 0) RETURN_IF_ERROR(keys.KeyAt(rank, &from));
+    RETURN_IF_ERROR(
+        deleted_.emplace(&keys, /*reverse=*/false).Seek(from).status());
+  }
+  const KeyValue kv{.key = deleted_->key()};
+  made_row_.resize(KeyValueSize(kv));
+  EncodeKeyValue(kv, made_row_.data());
+  tombstone_ = true;
+  row_ = made_row_;
+  ++next_.sub;
+  if (rank + 1 == keys.size()) {
+    deleted_.reset();
+    ++stretch_;
+  }
+  return true;
 }
 
 void Memtable::PutRecord(Table table, std::string_view key,
@@ -140,36 +225,29 @@ void Memtable::EndEntry(LogIndex index, Term term, uint64_t checksum) {
   dirty_.store(true, std::memory_order_relaxed);
 }
 
-Batch Memtable::ToBatch(Level level) const {
-  Batch batch;
-  ForEach(Revision(INT64_MAX), [&batch](const Entry& entry) {
-    batch.PutBorrowed(Table::kKey,
-                      RevisionKey(entry.id, entry.tombstone).view(),
-                      entry.value);
-  });
+void Memtable::AddRecordsTo(Level level, Batch* batch) const {
   {
     const MutexLock lock(&records_mutex_);
     for (const auto& [key, value] : records_) {
       if (value.has_value()) {
-        batch.Put(key.first, key.second, *value);
+        batch->Put(key.first, key.second, *value);
       } else {
-        batch.Erase(key.first, key.second);
+        batch->Erase(key.first, key.second);
       }
     }
   }
   // etcd never stores 0: it would read as "not known".
   if (index_ > LogIndex(0)) {
-    batch.Put(Table::kMeta, meta::kConsistentIndex,
-              meta::EncodeNumber(index_.value()));
+    batch->Put(Table::kMeta, meta::kConsistentIndex,
+               meta::EncodeNumber(index_.value()));
     if (level.StoresTerm() && term_ > Term(0)) {
-      batch.Put(Table::kMeta, meta::kTerm, meta::EncodeNumber(term_.value()));
+      batch->Put(Table::kMeta, meta::kTerm, meta::EncodeNumber(term_.value()));
     }
   }
   if (checksum_ != 0) {
-    batch.Put(Table::kMeta, meta::kChecksum,
-              EncodeChecksum(index_, term_, checksum_));
+    batch->Put(Table::kMeta, meta::kChecksum,
+               EncodeChecksum(index_, term_, checksum_));
   }
-  return batch;
 }
 
 const Memtable* ReadState::MemtableOf(Revision main) const {

@@ -18,6 +18,7 @@
 #include "engine/arena.h"
 #include "engine/backend.h"
 #include "engine/index/append_array.h"
+#include "engine/index/deleted_keys.h"
 #include "engine/index/key_record.h"
 #include "engine/key_value.h"
 #include "engine/stamp.h"
@@ -46,30 +47,63 @@ class Memtable {
   // change or begins the next revision. The caller fills the buffer before it
   // shows the change to any reader.
   char* Append(ChangeId id, size_t value_bytes, bool tombstone);
+  // The same for all tombstones of `keys`, whose rows are made when they are
+  // read. They count as changes(), but not for bytes().
+  void Append(DeletedKeys::Pointer keys);
+  bool has_deleted_keys() const { return stretches_.size() > 0; }
 
   Revision first() const { return first_; }
   // The revision after the last one that has begun.
   Revision end() const { return first_ + static_cast<int64_t>(starts_.size()); }
   bool Covers(Revision main) const { return main >= first_; }
-  // Nothing if the memtable does not have the change.
+  // Nothing if the memtable does not store the change's row.
   std::optional<std::string_view> Find(ChangeId id) const;
   // Begins to fetch what was written after a change. A reader of a queue or a
   // log wants that next. REQUIRES: Covers(id.main)
   void PrefetchAfter(ChangeId id) const;
-  // The number of changes of revision `main`, which must be complete.
-  size_t CountAt(Revision main) const;
 
-  struct Entry {
-    ChangeId id;
-    bool tombstone;
-    std::string_view value;
+  // Walks the changes in order. It must not outlive the memtable.
+  class Cursor {
+   public:
+    // Has those from `from` on, before revision `end`. Their revisions must be
+    // complete, unless no change is added meanwhile.
+    Cursor(const Memtable* memtable, ChangeId from, Revision end);
+
+    // Moves to the next change, at first to the first one. False at the end.
+    // DataLoss if the index is damaged where it has deleted keys.
+    StatusOr<bool> Next();
+    ChangeId id() const { return {next_.main, next_.sub - 1}; }
+    bool tombstone() const { return tombstone_; }
+    std::string_view row() const { return row_; }
+    // Whether row() stays valid while the memtable lives, or only until Next.
+    bool stays() const { return row_.data() != made_row_.data(); }
+
+   private:
+    StatusOr<bool> NextDeleted(const DeletedKeys& keys);
+
+    const Memtable* const memtable_;
+    // In this order: if no later revision had begun when `revisions_` was read,
+    // then none of its changes is among `values_`.
+    const size_t values_ = memtable_->values_.size();
+    const size_t revisions_ = memtable_->starts_.size();
+    const Revision end_;
+    ChangeId next_;
+    size_t value_ = 0;    // the next of the memtable's values_
+    size_t stretch_ = 0;  // the first of its stretches_ that ends after next_
+    std::optional<DeletedKeys::Cursor> deleted_;  // in that one
+    bool tombstone_ = false;
+    std::string_view row_;
+    std::string made_row_;
   };
-  // Calls `visit` for each change before revision `end`, in order.
+  // Calls `visit` with a Cursor at each of its changes, until `visit` fails.
   template <typename Visit>
-  void ForEach(Revision end, const Visit& visit) const;
-  // Like ForEach, for the changes of revision `main`, which must be complete.
-  template <typename Visit>
-  void ForEachAt(Revision main, const Visit& visit) const;
+  Status ForEach(Revision from, Revision end, const Visit& visit) const {
+    for (Cursor at(this, {from, 0}, end);;) {
+      ASSIGN_OR_RETURN(const bool valid, at.Next());
+      if (!valid) return Status::Ok();
+      RETURN_IF_ERROR(visit(at));
+    }
+  }
 
   // --- times and users ---
 
@@ -116,10 +150,10 @@ class Memtable {
   uint64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
   uint64_t sequence() const { return sequence_; }
 
-  // Returns all changes for the backend, as a batch that borrows the values.
-  // FlushTimes (engine/index/time_table.h) adds the stamps.
+  // Adds all changes for the backend but the key table's rows, and the stamps
+  // (FlushTimes in engine/index/time_table.h).
   // REQUIRES: no more changes are added
-  Batch ToBatch(Level level) const;
+  void AddRecordsTo(Level level, Batch* batch) const;
 
  private:
   static constexpr uint64_t kChangeOverhead = 64;
@@ -136,11 +170,18 @@ class Memtable {
     const Names* names;  // in names_; null: none
   };
 
-  // Calls `visit` for the changes of this memtable's `i`th revision. `values`
-  // and `revisions` are the sizes of values_ and starts_, read in that order.
-  template <typename Visit>
-  void VisitRevision(size_t i, size_t revisions, size_t values,
-                     const Visit& visit) const;
+  struct Stretch {
+    DeletedKeys::Pointer keys;
+    size_t values = 0;  // the size of values_ before it
+  };
+
+  // Checks that `id` is the next change, which may begin a revision.
+  void BeginChange(ChangeId id);
+  // The number of stretches that end at or before `id`.
+  size_t StretchesBefore(ChangeId id) const;
+  // The place in values_ of the first stored row from `id` on, and whether that
+  // is the row of `id`. REQUIRES: the revision has begun
+  std::pair<size_t, bool> PlaceOf(ChangeId id) const;
   void CountChange(size_t bytes);
 
   const uint64_t sequence_;
@@ -149,8 +190,10 @@ class Memtable {
   // For each revision from first_ on, where its changes begin in values_.
   AppendArray<uint64_t> starts_;
   AppendArray<StoredStamp> stamps_;  // likewise, up to the last one with a time
+  AppendArray<Stretch> stretches_;
 
   // Used only by the adding thread.
+  uint64_t next_sub_ = 0;
   Arena arena_;
   std::set<Names> names_;
   LogIndex index_;
@@ -164,39 +207,6 @@ class Memtable {
   mutable Mutex records_mutex_;
   Records records_ GUARDED_BY(records_mutex_);
 };
-
-template <typename Visit>
-void Memtable::ForEach(Revision end, const Visit& visit) const {
-  // In this order: if no later revision had begun when `revisions` was read,
-  // then none of its changes is among `values`.
-  const size_t values = values_.size();
-  const size_t revisions = starts_.size();
-  for (size_t i = 0; i < revisions; ++i) {
-    if (first_ + static_cast<int64_t>(i) >= end) return;
-    VisitRevision(i, revisions, values, visit);
-  }
-}
-
-template <typename Visit>
-void Memtable::ForEachAt(Revision main, const Visit& visit) const {
-  const size_t values = values_.size();  // first, as above
-  const size_t revisions = starts_.size();
-  const auto i = static_cast<size_t>(main - first_);
-  if (i < revisions) VisitRevision(i, revisions, values, visit);
-}
-
-template <typename Visit>
-void Memtable::VisitRevision(size_t i, size_t revisions, size_t values,
-                             const Visit& visit) const {
-  const Revision main = first_ + static_cast<int64_t>(i);
-  const size_t stop = i + 1 < revisions ? starts_[i + 1] : values;
-  for (size_t at = starts_[i]; at < stop; ++at) {
-    const Value& value = values_[at];
-    visit(Entry{{main, static_cast<uint32_t>(at - starts_[i])},
-                value.tombstone,
-                {value.data, value.size}});
-  }
-}
 
 // The readers' view of the store at one moment: the memtables and the backend
 // below them. There is no gap between them: a frozen memtable is dropped in the

@@ -19,6 +19,8 @@ constexpr size_t kMaxWaitingChanges = 32;
 // A search on the disk reads a whole leaf. Up to about this size, that takes no
 // longer than reading one page.
 constexpr size_t kMaxLeafValueBytes = 12 << 10;
+// A run in memory is copied to free its spare capacity, unless it is larger.
+constexpr size_t kMaxTrimmedBytes = 64 << 20;
 
 // Rounded up to four significant bits, so that the filter can be halved.
 uint64_t FilterLinesFor(uint64_t keys) {
@@ -365,6 +367,7 @@ StatusOr<SortedRun::Pointer> RunWriter::Finish(Revision last) {
   RETURN_IF_ERROR(AppendSections(last_key));
   buffer_.resize(pending_);
   if (output_.file == nullptr) {
+    if (pending_ <= kMaxTrimmedBytes) buffer_.shrink_to_fit();
     return SortedRun::InMemory(std::move(buffer_), output_.id);
   }
   if (pending_ > 0) RETURN_IF_ERROR(output_.file->WriteAt(written_, buffer_));

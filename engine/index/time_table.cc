@@ -74,12 +74,10 @@ std::string SealOf(ChangeId id, bool tombstone, std::string_view row) {
   return seal;
 }
 
-std::string EncodeSeal(const Memtable& memtable) {
-  std::string seal;
-  memtable.ForEachAt(memtable.end() - 1, [&](const Memtable::Entry& entry) {
-    if (seal.empty()) seal = SealOf(entry.id, entry.tombstone, entry.value);
-  });
-  return seal;
+StatusOr<std::string> EncodeSeal(const Memtable& memtable) {
+  Memtable::Cursor first(&memtable, {memtable.end() - 1, 0}, memtable.end());
+  RETURN_IF_ERROR(first.Next().status());
+  return SealOf(first.id(), first.tombstone(), first.row());
 }
 
 // As SealedRevision.
@@ -356,7 +354,8 @@ Status FlushTimes(const View& view, const Memtable& memtable, Batch* batch) {
                block.Encode());
     WriteSummary(compacted, &block, batch);
   }
-  batch->Put(Table::kTimes, kSealRow, EncodeSeal(memtable));
+  ASSIGN_OR_RETURN(const std::string next_seal, EncodeSeal(memtable));
+  batch->Put(Table::kTimes, kSealRow, next_seal);
   return Status::Ok();
 }
 

@@ -172,14 +172,16 @@ Status ChangedKeys::ScanStored(const ReadState& state, size_t* work) {
 Status ChangedKeys::ScanMemtables(const ReadState& state, size_t* work) {
   ChangeId& next = scan_.next;
   while (next.main <= until_ && *work < kSearchWork) {
-    const Memtable& memtable = *state.MemtableOf(next.main);
-    if (next.sub >= memtable.CountAt(next.main)) {
-      next = {next.main + 1, 0};
-      continue;
+    Memtable::Cursor change(state.MemtableOf(next.main), next, next.main + 1);
+    while (*work < kSearchWork) {
+      ASSIGN_OR_RETURN(const bool valid, change.Next());
+      if (!valid) {
+        next = {next.main + 1, 0};
+        break;
+      }
+      RETURN_IF_ERROR(AddScanned(change.row(), work));
+      ++next.sub;
     }
-    RETURN_IF_ERROR(
-        AddScanned(memtable.Find(next).value_or(std::string_view()), work));
-    ++next.sub;
   }
   return Status::Ok();
 }

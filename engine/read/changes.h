@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -39,11 +40,15 @@ struct ChangeRequest {
   // for it does not refuse it.
   bool held = false;
   bool unstamped = false;  // the caller needs no Change::stamp
+  // If set, the limits may end the list inside a revision, so that one of any
+  // size needs little memory. The list begins at this change of `from`.
+  std::optional<uint32_t> from_sub = std::nullopt;
 };
 
 struct ChangeList {
   std::vector<Change> changes;
   Revision next{};                  // where to continue
+  uint32_t next_sub = 0;            // see ChangeRequest::from_sub
   std::shared_ptr<const void> pin;  // keeps what `changes` point to
 };
 

@@ -74,9 +74,10 @@ Status AddView(const View& view, Revision at, Hasher* hasher) {
   return iterator->status();
 }
 
-void AddMemtable(const Memtable& memtable, Revision at, Hasher* hasher) {
-  memtable.ForEach(at + 1, [hasher](const Memtable::Entry& entry) {
-    hasher->Add(entry.id, entry.tombstone, entry.value);
+Status AddMemtable(const Memtable& memtable, Revision at, Hasher* hasher) {
+  return memtable.ForEach({}, at + 1, [hasher](const Memtable::Cursor& change) {
+    hasher->Add(change.id(), change.tombstone(), change.row());
+    return Status::Ok();
   });
 }
 
@@ -161,8 +162,8 @@ StatusOr<HashKvResult> HashUpTo(const Keyspace& keyspace, Revision revision) {
   Hasher hasher(at, result.compact_revision, std::move(kept->old));
   RETURN_IF_ERROR(AddView(*state->view, at, &hasher));
   for (const auto& memtable : state->frozen)
-    AddMemtable(*memtable, at, &hasher);
-  AddMemtable(*state->active, at, &hasher);
+    RETURN_IF_ERROR(AddMemtable(*memtable, at, &hasher));
+  RETURN_IF_ERROR(AddMemtable(*state->active, at, &hasher));
   result.hash = hasher.hash();
   return result;
 }

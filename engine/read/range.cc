@@ -214,7 +214,7 @@ StatusOr<RangeResult> ReadRange(const Keyspace& keyspace,
 
 StatusOr<std::vector<std::string_view>> LiveKeys(const Keyspace& keyspace,
                                                  const KeyRange& range,
-                                                 Arena* copies) {
+                                                 size_t max, Arena* copies) {
   std::vector<std::string_view> keys;
   std::string resume(range.key);
   for (bool end = false; !end;) {
@@ -222,7 +222,7 @@ StatusOr<std::vector<std::string_view>> LiveKeys(const Keyspace& keyspace,
     KeyCursor at(keyspace.index, EndOf(keyspace.index.newest()));
     RETURN_IF_ERROR(at.Seek(resume));
     for (size_t looked_at = 0;;) {
-      end = !at.Valid() || !range.Contains(at.key());
+      end = keys.size() == max || !at.Valid() || !range.Contains(at.key());
       if (end) break;
       if (looked_at >= limits::kRangeChunkKeys) {
         resume = at.key();

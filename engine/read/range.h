@@ -93,10 +93,10 @@ class RangeScan {
   bool view_copies_ = false;
 };
 
-// The keys of the range that exist, the open transaction's changes included.
-// For the apply thread. The keys point into `copies`.
+// The first `max` keys of the range that exist, the open transaction's changes
+// included. For the apply thread. The keys point into `copies`.
 StatusOr<std::vector<std::string_view>> LiveKeys(const Keyspace& keyspace,
                                                  const KeyRange& range,
-                                                 Arena* copies);
+                                                 size_t max, Arena* copies);
 
 }  // namespace strata::engine

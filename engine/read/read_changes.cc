@@ -52,7 +52,9 @@ Status ReadStored(const ChangeRequest& request, const View& view, Revision end,
   Arena* const copies = iterator->stays() ? nullptr : AddArena(list);
   const Revision from = std::max(request.from, Revision(0));
   Revision last;
-  for (iterator->Seek(RevisionKey({from, 0}, /*tombstone=*/false).view());
+  const ChangeId first = {from, request.from_sub.value_or(0)};
+  list->next_sub = 0;
+  for (iterator->Seek(RevisionKey(first, /*tombstone=*/false).view());
        iterator->Valid(); iterator->Next()) {
     Change change;
     if (!ParseRevisionKey(iterator->key(), &change.id, &change.tombstone)) {
@@ -62,8 +64,9 @@ Status ReadStored(const ChangeRequest& request, const View& view, Revision end,
     }
     const Revision main = change.id.main;
     if (main >= end) break;
-    if (main != last && size->Reaches(request)) {
+    if ((main != last || request.from_sub) && size->Reaches(request)) {
       list->next = main;
+      list->next_sub = main == last ? change.id.sub : 0;
       return Status::Ok();
     }
     last = main;
@@ -75,6 +78,33 @@ Status ReadStored(const ChangeRequest& request, const View& view, Revision end,
   }
   list->next = std::max(end, request.from);
   return iterator->status();
+}
+
+// Continues `list` with the memtables' changes before `end`.
+Status ReadRecent(const ChangeRequest& request, const ReadState& state,
+                  Revision end, ChangeSize* size, ChangeList* list) {
+  Arena* copies = nullptr;
+  for (; list->next < end && !size->Reaches(request); ++list->next) {
+    Memtable::Cursor change(state.MemtableOf(list->next),
+                            {list->next, std::exchange(list->next_sub, 0)},
+                            list->next + 1);
+    for (;;) {
+      ASSIGN_OR_RETURN(const bool valid, change.Next());
+      if (!valid) break;
+      if (request.from_sub && size->Reaches(request)) {
+        list->next_sub = change.id().sub;
+        return Status::Ok();
+      }
+      std::string_view row = change.row();
+      if (!change.stays()) {
+        if (copies == nullptr) copies = AddArena(list);
+        row = copies->Copy(row);
+      }
+      list->changes.push_back({change.id(), change.tombstone(), row});
+      size->Add(row);
+    }
+  }
+  return Status::Ok();
 }
 
 }  // namespace
@@ -94,19 +124,15 @@ StatusOr<ChangeList> ReadChanges(const Keyspace& keyspace,
   ChangeList list;
   ChangeSize size;
   list.next = request.from;
+  list.next_sub = request.from_sub.value_or(0);
   list.pin = state;
   const Revision in_memory = state->first_in_memtables();
   if (list.next < in_memory) {
     RETURN_IF_ERROR(ReadStored(request, *state->view, std::min(end, in_memory),
                                &size, &list));
   }
-  while (list.next >= in_memory && list.next < end && !size.Reaches(request)) {
-    state->MemtableOf(list.next)->ForEachAt(
-        list.next, [&](const Memtable::Entry& entry) {
-          list.changes.push_back({entry.id, entry.tombstone, entry.value});
-          size.Add(entry.value);
-        });
-    ++list.next;
+  if (list.next >= in_memory) {
+    RETURN_IF_ERROR(ReadRecent(request, *state, end, &size, &list));
   }
   if (!request.unstamped) RETURN_IF_ERROR(AddStamps(*state, &list));
   return list;

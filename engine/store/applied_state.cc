@@ -21,6 +21,9 @@ AppliedState::AppliedState(Worker* worker, Backend* backend,
                            MemtableFlusher::Callback after_run,
                            std::function<void()> rebuilt, Logger* logger)
     : revoked_keys_(options.revoked_keys),
+      eager_deletes_max_(options.eager_deletes_max),
+      batch_delta_bytes_(options.batch_delta_bytes),
+      resident_bytes_(options.index_file.resident_bytes),
       flusher_(worker, backend, &keyspace_, options, std::move(after_run),
                logger),
       damage_(worker, backend, &keyspace_, options, std::move(rebuilt),
@@ -91,15 +94,15 @@ void AppliedState::AddToChecksum(Table table, std::string_view key,
   checksum_ = ExtendChecksum(checksum_, crc | uint64_t{erased ? 2U : 1U} << 32);
 }
 
-inline ChangeId AppliedState::NextChange() {
-  CHECK_LT(changes_, UINT32_MAX);
-  return {keyspace_.written() + 1, changes_++};
-}
-
 Revision AppliedState::EndChanges() {
   const Revision now = ReadRevision();
   if (changes_ > 0 && stamp_.known()) memtable_->AddStamp(now, stamp_);
   changes_ = 0;
+  eager_deletes_ = 0;
+  if (std::exchange(splits_, false)) {
+    const WriterLock lock(&keyspace_.lock);
+    keyspace_.index.EndSplit();
+  }
   (withholds_ ? keyspace_.withheld : keyspace_.newest)
       .store(now.value(), std::memory_order_release);
   return now;
@@ -141,55 +144,46 @@ Status AppliedState::AddPut(const PutRequest& request, PutResult* result) {
   std::string_view value = request.value;
   LeaseId lease = request.lease;
   RangeResult& prev = result->prev;
-  if (request.prev_kv || request.ignore_value || request.ignore_lease) {
+  if (request.prev_kv || request.ignore_value) {
     ASSIGN_OR_RETURN(prev, ReadRange(keyspace_, {.range = {request.key, {}}},
                                      ReadRevision()));
   }
-  if (request.ignore_value || request.ignore_lease) {
+  if (request.ignore_value) {
     if (prev.kvs.empty()) return errors::KeyNotFound();
     ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(prev.kvs[0]));
-    if (request.ignore_value) value = kv.value;
-    if (request.ignore_lease) lease = kv.lease;
+    value = kv.value;
+  }
+  if (request.ignore_lease) {
+    ASSIGN_OR_RETURN(lease, LeaseOf(request.key));
   }
   std::optional<DeadlineTime> deadline;
   if (request.ttl.has_value() || request.ignore_lease) {
     ASSIGN_OR_RETURN(deadline, DeadlineOf(request));
   }
-  RETURN_IF_ERROR(Write(request.key, value, lease));
+  RETURN_IF_ERROR(
+      Write({.key = request.key, .value = value, .lease = lease}).status());
   if (deadline.has_value()) {
     deadlines_.Add({{ReadRevision(), changes_ - 1}, *deadline}, memtable_);
   }
-  Bump(&puts_);
-  Bump(&put_bytes_, request.key.size() + value.size());
   result->revision = ReadRevision();
   if (!request.prev_kv && !prev.empty()) prev = {};
   return Status::Ok();
 }
 
-Status AppliedState::CheckPut(const PlainOp& put) const {
-  if (!put.ignore_lease) return CheckLease(put.lease);
-  ASSIGN_OR_RETURN(
-      const RangeResult found,
-      ReadRange(keyspace_, {.range = put.range(), .count_only = true},
-                ReadRevision()));
-  return found.count == 0 ? errors::KeyNotFound() : Status::Ok();
-}
-
-StatusOr<OpsResult> AppliedState::WriteOps(std::string_view ops) {
-  return ApplyAlone<OpsResult>([&](OpsResult* result) -> Status {
-    PlainOp op;
-    for (std::string_view rest = ops; ConsumeOp(&rest, &op);) {
-      if (!op.deletes) RETURN_IF_ERROR(CheckPut(op));
-    }
-    PutResult put;
-    DeleteRangeResult erased;
-    for (std::string_view rest = ops; ConsumeOp(&rest, &op);) {
-      RETURN_IF_ERROR(op.deletes ? AddDeletes({.range = op.range()}, &erased)
-                                 : AddPut(op.put(), &put));
-    }
-    *result = {.revision = ReadRevision(), .changed = changes_ > 0};
-    return Status::Ok();
-  });
+StatusOr<LeaseId> AppliedState::LeaseOf(std::string_view key) const {
+  RecordBuffer buffer;
+  KeyRecord record;
+  ASSIGN_OR_RETURN(const bool found, keyspace_.damage->Run([&] {
+    const ReaderLock lock(&keyspace_.lock);
+    return keyspace_.index.Find(key, EndOf(ReadRevision()), &buffer, &record);
+  }));
+  if (!found || !record.live()) return errors::KeyNotFound();
+  if (record.Serves(/*keys_only=*/true)) return record.lease;
+  ASSIGN_OR_RETURN(const RangeResult read,
+                   ReadRange(keyspace_, {.range = {key, {}}}, ReadRevision()));
+  if (read.kvs.empty()) return errors::KeyNotFound();
+  ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(read.kvs[0]));
+  return kv.lease;
 }
 
 // An entry that etcd has proposed may have any TTL, and has no time.
@@ -210,11 +204,24 @@ StatusOr<std::optional<DeadlineTime>> AppliedState::DeadlineOf(
 
 // The index and the memtable change under one hold of the lock, so that a
 // rebuilt index can take over at any time.
-Status AppliedState::Write(std::string_view key, std::string_view value,
-                           LeaseId lease) {
+StatusOr<AppliedState::Changed> AppliedState::Change(const PlainOp& op,
+                                                     const KeyState* known) {
+  using Kind = RowObserver::Kind;
   const ChangeId id = NextChange();
-  KeyValue kv{
-      .key = key, .mod_revision = id.main, .value = value, .lease = lease};
+  KeyValue kv{.key = op.key};
+  if (op.deletes) {
+    ASSIGN_OR_RETURN(const bool existed,
+                     keyspace_.index.Delete(op.key, id, known));
+    if (!existed) return Changed();
+    const size_t size = KeyValueSize(kv);
+    EncodeKeyValue(kv, memtable_->Append(id, size, /*tombstone=*/true));
+    AddToChecksum(Table::kKey, op.key, /*erased=*/true);
+    ++changes_;
+    return Changed(Kind::kDelete);
+  }
+  kv.mod_revision = id.main;
+  kv.value = op.value;
+  kv.lease = op.lease;
   const KeyIndex::Encode encode = [this, &kv](const KeyState& state) {
     kv.create_revision = state.create_revision;
     kv.version = state.version;
@@ -225,18 +232,29 @@ Status AppliedState::Write(std::string_view key, std::string_view value,
     if (checksum_ != 0) checksum_ = ExtendChecksum(checksum_, crc);
     return crc;
   };
-  RETURN_IF_ERROR(damage_.Run([&] {
+  RETURN_IF_ERROR(
+      keyspace_.index.Put(op.key, id, op.value, op.lease, encode, known)
+          .status());
+  ++changes_;
+  Bump(&puts_);
+  Bump(&put_bytes_, op.key.size() + op.value.size());
+  return Changed(kv.version == 1 ? Kind::kCreate : Kind::kOverwrite);
+}
+
+void AppliedState::AfterChange(const PlainOp& op, RowObserver::Kind kind) {
+  leases_.Attach(op.key, op.lease);
+  if (observer_ == nullptr) return;
+  observer_->OnRow(op.key, op.value.size() + stamp_.by.size(), kind,
+                   ReadRevision());
+}
+
+StatusOr<bool> AppliedState::Write(const PlainOp& op) {
+  ASSIGN_OR_RETURN(const Changed kind, damage_.Run([&] {
     const WriterLock lock(&keyspace_.lock);
-    return keyspace_.index.Put(key, id, value, lease, encode).status();
+    return Change(op, nullptr);
   }));
-  leases_.Attach(key, lease);
-  if (observer_ != nullptr) {
-    using Kind = RowObserver::Kind;
-    observer_->OnRow(key, value.size() + stamp_.by.size(),
-                     kv.version == 1 ? Kind::kCreate : Kind::kOverwrite,
-                     id.main);
-  }
-  return Status::Ok();
+  if (kind) AfterChange(op, *kind);
+  return kind.has_value();
 }
 
 StatusOr<DeleteRangeResult> AppliedState::DeleteRange(
@@ -254,45 +272,14 @@ Status AppliedState::AddDeletes(const DeleteRangeRequest& request,
         ReadRange(keyspace_, {.range = request.range}, ReadRevision()));
   }
   if (request.range.single()) {
-    ASSIGN_OR_RETURN(const bool existed, WriteTombstone(request.range.key));
+    ASSIGN_OR_RETURN(const bool existed, Write(PlainOp::Delete(request.range)));
     result->deleted = existed ? 1 : 0;
   } else {
-    Arena copies;
-    ASSIGN_OR_RETURN(const auto keys, damage_.Run([&] {
-      return LiveKeys(keyspace_, request.range, &copies);
-    }));
-    for (const std::string_view key : keys) {
-      ASSIGN_OR_RETURN(const bool existed, WriteTombstone(key));
-      if (!existed) return DataLossError("the key index lists a missing key");
-    }
-    result->deleted = std::ssize(keys);
+    ASSIGN_OR_RETURN(const uint64_t deleted, DeleteKeys(request.range));
+    result->deleted = static_cast<int64_t>(deleted);
   }
   result->revision = ReadRevision();
   return Status::Ok();
-}
-
-StatusOr<bool> AppliedState::WriteTombstone(std::string_view key) {
-  const ChangeId id = NextChange();
-  const KeyValue kv{.key = key};
-  StatusOr<bool> existed = damage_.Run([&]() -> StatusOr<bool> {
-    const WriterLock lock(&keyspace_.lock);
-    ASSIGN_OR_RETURN(const bool deleted, keyspace_.index.Delete(key, id));
-    if (!deleted) return false;
-    const size_t size = KeyValueSize(kv);
-    EncodeKeyValue(kv, memtable_->Append(id, size, /*tombstone=*/true));
-    return true;
-  });
-  if (!existed.ok() || !*existed) {
-    --changes_;
-    return existed;
-  }
-  AddToChecksum(Table::kKey, key, /*erased=*/true);
-  leases_.Attach(key, LeaseId(0));
-  if (observer_ != nullptr) {
-    observer_->OnRow(key, stamp_.by.size(), RowObserver::Kind::kDelete,
-                     id.main);
-  }
-  return true;
 }
 
 StatusOr<Revision> AppliedState::SetCompacted(Revision revision) {
@@ -354,7 +341,7 @@ StatusOr<Revision> AppliedState::RevokeLease(LeaseId id) {
   BeginEntry();
   for (const std::string& key :
        revoked_keys_ != nullptr ? *revoked_keys_ : leases_.Keys(id)) {
-    const StatusOr<bool> existed = WriteTombstone(key);
+    const StatusOr<bool> existed = Write(PlainOp::Delete({key, {}}));
     if (!existed.ok()) return Fail(existed.status());
     if (!*existed) return Fail(DataLossError("a lease has a missing key"));
   }

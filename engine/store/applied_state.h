@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -67,11 +68,14 @@ class AppliedState {
 
   // --- a change each; for what is not said here see Store ---
 
+  // See KeyIndex::Warm.
+  void Prefetch(std::span<const std::string_view> keys, bool from_disk) const;
   void SetStamp(const Stamp& stamp) { stamp_ = stamp; }
   const Stamp& stamp() const { return stamp_; }
   StatusOr<PutResult> Put(const PutRequest& request);
   StatusOr<DeleteRangeResult> DeleteRange(const DeleteRangeRequest& request);
-  StatusOr<OpsResult> WriteOps(std::string_view ops);
+  // Sets `*count` to the number of operations.
+  StatusOr<OpsResult> WriteOps(std::string_view ops, size_t* count);
   Status GrantLease(const LeaseRecord& lease);
   StatusOr<Revision> RevokeLease(LeaseId id);
   // `stored`: whether to write the checkpoint to the lease's record too.
@@ -119,23 +123,53 @@ class AppliedState {
   // Makes one revision of what `add` changes.
   template <typename Result, typename Add>
   StatusOr<Result> ApplyAlone(const Add& add);
-  Status CheckPut(const PlainOp& put) const;
-  ChangeId NextChange();
-  Status Write(std::string_view key, std::string_view value, LeaseId lease);
+  ChangeId NextChange() const {
+    CHECK_LT(changes_, UINT32_MAX);
+    return {keyspace_.written() + 1, changes_};
+  }
+  // Puts or deletes one key in the index and the memtable. Nothing, without a
+  // change, if a key to delete does not exist. `known`: see KeyIndex::Put.
+  using Changed = std::optional<RowObserver::Kind>;
+  StatusOr<Changed> Change(const PlainOp& op, const KeyState* known)
+      REQUIRES(keyspace_.lock);
+  // Must follow each change, without the lock.
+  void AfterChange(const PlainOp& op, RowObserver::Kind kind);
+  // Both of those. Returns whether there was a change.
+  StatusOr<bool> Write(const PlainOp& op);
+  // KeyNotFound if the key does not exist.
+  StatusOr<LeaseId> LeaseOf(std::string_view key) const;
   StatusOr<std::optional<DeadlineTime>> DeadlineOf(const PutRequest& request);
-  // False, without a change, if the key does not exist.
-  StatusOr<bool> WriteTombstone(std::string_view key);
   void AddToChecksum(Table table, std::string_view key, bool erased);
+
+  // In applied_writes.cc.
+  Status CheckOps(std::string_view ops, size_t* count) const;
+  Status AddOps(std::string_view ops, size_t* count);
+  // Applies and clears group_.
+  Status AddGroup();
+  // Replaces a delta that a batch has filled with a run, which is smaller.
+  Status PackDelta(uint64_t* packed_bytes);
+  // Both return the number of deleted keys. An empty `end` is no bound.
+  StatusOr<uint64_t> DeleteKeys(const KeyRange& range);
+  StatusOr<uint64_t> DeleteLazily(std::string_view begin, std::string_view end);
 
   Keyspace keyspace_;
   LeaseTable leases_;
   const std::vector<std::string>* const revoked_keys_;  // see StoreOptions
+  const uint64_t eager_deletes_max_;
+  const uint64_t batch_delta_bytes_;
+  const uint64_t resident_bytes_;
 
   // Written only by the apply thread.
   uint32_t changes_ = 0;          // made at the next revision
   Memtable* memtable_ = nullptr;  // the active memtable; null between entries
   Stamp stamp_;                   // of the current entry
   bool halted_ = false;
+  uint64_t eager_deletes_ = 0;  // of the next revision's ranges
+  bool splits_ = false;         // it may be split: see KeyIndex
+  // Operations on single keys that are applied together.
+  std::vector<PlainOp> group_;
+  std::vector<std::string_view> group_keys_;
+  std::vector<KeyState> group_states_;
   // While it withholds, the flusher takes all entries for one that is open.
   bool withholds_ = false;
   std::optional<std::pair<LogIndex, Term>> last_withheld_;

@@ -40,15 +40,14 @@ class IndexCatchUp {
   // REQUIRES: no change is made concurrently
   StatusOr<bool> AddRest(const ReadState& state, KeyIndex* to) const {
     if (next_ < state.first_in_memtables()) return false;
-    Status status;
-    const auto add = [&](const Memtable::Entry& entry) {
-      if (entry.id.main < next_ || !status.ok()) return;
-      status = Add({entry.id, entry.tombstone, entry.value}, to);
+    const auto add = [to](const Memtable::Cursor& change) {
+      return Add({change.id(), change.tombstone(), change.row()}, to);
     };
     const Revision end(INT64_MAX);
-    for (const auto& frozen : state.frozen) frozen->ForEach(end, add);
-    state.active->ForEach(end, add);
-    RETURN_IF_ERROR(status);
+    for (const auto& frozen : state.frozen) {
+      RETURN_IF_ERROR(frozen->ForEach(next_, end, add));
+    }
+    RETURN_IF_ERROR(state.active->ForEach(next_, end, add));
     return true;
   }
 

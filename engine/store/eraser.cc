@@ -26,6 +26,7 @@ constexpr int kMaxPurgeMerges = 3;
 // returns how many layers it needs. Unset while a revision is in progress.
 std::optional<size_t> FreezeCompacted(Revision finished, Revision complete,
                                       KeyIndex* index) {
+  if (index->is_split()) return std::nullopt;
   // After a crash the manifest may be behind the key table.
   index->MarkSwept(finished, 0);
   const auto is_old = [finished](const Layer& layer) {

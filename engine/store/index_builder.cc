@@ -70,7 +70,7 @@ StatusOr<IndexManifest> IndexBuilder::Build(const View& view,
   index_->set_options(IndexOptions(options_.index_file, UINT64_MAX));
   for (;;) {
     index_->Reset({}, {});
-    has_written_ = write_failed_ = false;
+    has_written_ = write_failed_ = in_revision_ = false;
     read_bytes_ = 0;
     const IndexManifest manifest =
         files != nullptr ? files->manifest() : IndexManifest();
@@ -155,7 +155,29 @@ Status IndexBuilder::AddRowsAfter(const View& view, Revision revision) {
   return Status::Ok();
 }
 
-Status IndexBuilder::AddBatch(const RestoreBatch& batch) {
+StatusOr<bool> IndexBuilder::AddRangeDelete(const RestoreBatch& batch) {
+  if (batch.size() <= options_.eager_deletes_max || !batch.IsRangeDelete()) {
+    return false;
+  }
+  const std::string_view begin = batch[0].key;
+  const std::string end = std::string(batch[batch.size() - 1].key) + '\0';
+  ASSIGN_OR_RETURN(const auto parts,
+                   DeletedKeys::Select(index_->Lend(begin, end), begin, end,
+                                       batch[0].newest.id));
+  size_t count = 0;
+  bool same = true;
+  for (const DeletedKeys::Pointer& part : parts) {
+    RETURN_IF_ERROR(part->ForEach([&](std::string_view key) {
+      same = same && count < batch.size() && batch[count++].key == key;
+    }));
+  }
+  if (!same || count < batch.size()) return false;
+  for (const DeletedKeys::Pointer& part : parts) index_->Delete(part);
+  for (size_t i = 0; i < count; ++i) leases_->Attach(batch[i].key, LeaseId(0));
+  return true;
+}
+
+Status IndexBuilder::AddRows(const RestoreBatch& batch) {
   const bool searches = !index_->frozen().empty();
   std::array<std::string_view, Layer::kWarmKeys> keys;
   for (size_t begin = 0; begin < batch.size(); begin += keys.size()) {
@@ -168,23 +190,46 @@ Status IndexBuilder::AddBatch(const RestoreBatch& batch) {
       RETURN_IF_ERROR(index_->Restore(batch[i]));
     }
   }
+  return Status::Ok();
+}
+
+Status IndexBuilder::AddBatch(const RestoreBatch& batch) {
+  ASSIGN_OR_RETURN(const bool added, AddRangeDelete(batch));
+  if (!added) RETURN_IF_ERROR(AddRows(batch));
   read_bytes_ += batch.bytes();
   const bool full =
       index_->delta().bytes() >= std::min(index_->options().delta_bytes,
                                           options_.index_file.resident_bytes);
-  return full ? WriteDelta() : Status::Ok();
+  if (full || (in_revision_ && batch.ends_revision())) {
+    in_revision_ = !batch.ends_revision();
+    return WriteDelta();
+  }
+  if (batch.ends_revision()) index_->EndSplit();
+  return Status::Ok();
 }
 
 Status IndexBuilder::WriteDelta() {
   has_written_ = true;
   read_bytes_ = 0;
-  index_->Freeze(index_->newest());
+  size_t count = index_->delta().positions() > 0 ? 1 : 0;
+  index_->EndSplit();
+  if (index_->delta().positions() > 0) index_->Freeze(index_->newest());
   const LayerSpan layers = index_->frozen();
-  const bool merges = to_files_ && layers.size() > kMaxUnmergedRuns;
+  const std::vector<uint64_t> files = FileIds(layers);
+  if (to_files_) {
+    count =
+        std::max(layers.size() - files.size(),
+                 layers.size() > kMaxUnmergedRuns ? ChooseBySize(layers) : 0);
+    // In the end, one file has all of a revision.
+    while (!in_revision_ && count > 0 && count < layers.size() &&
+           SharesRevision(layers, layers.size() - count)) {
+      ++count;
+    }
+  }
+  if (count == 0) return Status::Ok();
   // Frees the space of unusable files, and of the last merge's inputs.
-  directory_.RemoveAllBut(FileIds(layers));
-  Status status = Merge(
-      layers.last(std::max<size_t>(1, merges ? ChooseBySize(layers) : 0)));
+  directory_.RemoveAllBut(files);
+  Status status = Merge(layers.last(count));
   write_failed_ = !status.ok();
   return status;
 }

@@ -35,6 +35,9 @@ class IndexBuilder {
               Revision compacted);
   Status AddRowsAfter(const View& view, Revision revision);
   Status AddBatch(const RestoreBatch& batch);
+  Status AddRows(const RestoreBatch& batch);
+  // Adds the rows as a DeletionLayer. False if they are not such a one's.
+  StatusOr<bool> AddRangeDelete(const RestoreBatch& batch);
   Status WriteDelta();
   Status Merge(LayerSpan layers);
 
@@ -47,6 +50,7 @@ class IndexBuilder {
   bool to_files_;             // else runs stay in memory
   bool has_written_ = false;  // a run
   bool write_failed_ = false;
+  bool in_revision_ = false;  // the last run ends inside a revision
   uint64_t read_bytes_ = 0;
 };
 

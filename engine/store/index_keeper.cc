@@ -40,8 +40,9 @@ constexpr uint64_t kMaxMergedInMemoryBytes = 256 << 20;
 // of a program that runs only briefly are converted too.
 constexpr uint64_t kMaxConvertedOnCloseBytes = 512 << 20;
 
+// A DeletionLayer counts as one.
 bool IsDelta(const std::shared_ptr<const Layer>& layer) {
-  return dynamic_cast<const Delta*>(layer.get()) != nullptr;
+  return dynamic_cast<const SortedRun*>(layer.get()) == nullptr;
 }
 
 // An estimate of the size of their merge, if it leaves out `garbage` changes.
@@ -164,13 +165,14 @@ void IndexKeeper::Step() {
   }
   pacer_->End(WritePacer::Task::kMerge);
   const bool waits = seen_changes_ != settled_changes_ ||
-                     Now() < next_freeze_ || burst_.active();
+                     Now() < next_freeze_ || burst_.active() || awaits_lent_;
   if (waits && !Paused()) PostStep(std::max(options_.pause, kMinRest));
 }
 
 bool IndexKeeper::Advance() {
   if (Paused()) return false;
   if (backoff_until_ && Now() >= *backoff_until_) backoff_until_.reset();
+  if (awaits_lent_) FilesChanged();
   WatchForBurst();
   const bool due = options_.changes > 0 && Now() >= next_freeze_;
   MaybeFreeze(due ? options_.changes : UINT64_MAX);
@@ -550,6 +552,9 @@ StatusOr<uint64_t> IndexKeeper::MergeOldest(size_t count) {
     return uint64_t{0};
   }
   Snapshot index = Look();
+  while (count < index.frozen.size() && SharesRevision(index.frozen, count)) {
+    ++count;
+  }
   index.frozen.resize(std::min(count, index.frozen.size()));
   if (index.frozen.empty()) return UnavailableError("the index was rebuilt");
   RETURN_IF_ERROR(Begin(index, index.frozen.size(), /*paced=*/true));
@@ -613,6 +618,12 @@ void IndexKeeper::FilesChanged() {
     SetIndexOptions();
     used = FileIds(index.frozen());
     needs_space = used.empty() && !index.frozen().empty();
+    awaits_lent_ = false;
+    for (const uint64_t id : index.LentFiles()) {
+      if (std::ranges::contains(used, id)) continue;
+      used.push_back(id);
+      awaits_lent_ = true;
+    }
     for (const auto& layer : index.frozen()) {
       if (resident.ok()) resident = layer->residence_failure();
     }

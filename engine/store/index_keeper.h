@@ -32,6 +32,10 @@ namespace strata::engine {
 // index must never be ahead of the rows that it points to, since replaying the
 // log would add those changes twice.
 //
+// The exception is a large revision, which several layers in memory share. A
+// file has all of those or none. Its range deletes read the layers below them
+// until they are merged and flushed, so those files are not removed before.
+//
 // A small merge interrupts a large one. Without files, or while they cannot be
 // written, the runs are kept in memory.
 //
@@ -168,6 +172,8 @@ class IndexKeeper {
   IndexDirectory directory_ GUARDED_BY(kWork);
   CopySource copy_source_ GUARDED_BY(kWork);
   OverwriteBurst burst_ GUARDED_BY(kWork);
+  // A replaced file is still read: see KeyIndex::LentFiles.
+  bool awaits_lent_ GUARDED_BY(kWork) = false;
   bool warned_of_space_ GUARDED_BY(kWork) = false;
   bool warned_of_residence_ GUARDED_BY(kWork) = false;
   IndexManifest named_ GUARDED_BY(kWork);

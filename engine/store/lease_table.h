@@ -44,6 +44,8 @@ class LeaseTable {
   // Detaches the key from its lease and attaches it to `lease`, unless that is
   // 0 or unknown. Cheap for keys that never had a lease.
   void Attach(std::string_view key, LeaseId lease) NO_THREAD_SAFETY_ANALYSIS;
+  // For the changing thread.
+  bool has_keys() const NO_THREAD_SAFETY_ANALYSIS { return !holders_.empty(); }
 
   std::optional<LeaseRecord> Find(LeaseId id) const;
   std::vector<LeaseRecord> List() const;

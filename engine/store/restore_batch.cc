@@ -55,6 +55,7 @@ StatusOr<KeyRecord> RestoreBatch::RowOf(ChangeId id, bool tombstone,
 Status RestoreBatch::Read(View::Iterator* iterator, size_t max_rows) {
   rows_.clear();
   bytes_ = 0;
+  ends_revision_ = true;
   copies_.Clear();
   size_t kept_bytes = 0;
   for (; iterator->Valid(); iterator->Next()) {
@@ -62,6 +63,11 @@ Status RestoreBatch::Read(View::Iterator* iterator, size_t max_rows) {
     if ((rows_.size() >= max_rows || kept_bytes >= kMaxKeptBytes) &&
         row.newest.id.main != rows_.back().newest.id.main)
       break;
+    if (rows_.size() >= 2 * std::max(max_rows, kUsualRows) ||
+        kept_bytes >= 2 * kMaxKeptBytes) {
+      ends_revision_ = false;
+      break;
+    }
     bytes_ += iterator->value().size();
     row.LimitValue(value_bytes_);
     kept_bytes += row.value.size();
@@ -74,6 +80,16 @@ Status RestoreBatch::Read(View::Iterator* iterator, size_t max_rows) {
   RETURN_IF_ERROR(iterator->status());
   Sort();
   return Status::Ok();
+}
+
+bool RestoreBatch::IsRangeDelete() const {
+  const auto differs = [](const KeyRecord& row, const KeyRecord& next) {
+    const ChangeId id = row.newest.id;
+    return next.live() || next.newest.id != ChangeId{id.main, id.sub + 1} ||
+           next.key <= row.key;
+  };
+  return !empty() && !rows_.front().live() &&
+         std::ranges::adjacent_find(rows_, differs) == rows_.end();
 }
 
 void RestoreBatch::Sort() {

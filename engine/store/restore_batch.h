@@ -37,9 +37,14 @@ class RestoreBatch {
                                    std::string_view value);
 
   // Replaces the rows with the next `max_rows` changes, at least one, and the
-  // rest of their last revision, so that no run ends inside a revision.
+  // rest of their last revision, unless that makes them more than twice the
+  // usual size.
   // DataLoss for a record that is not a valid change.
   Status Read(View::Iterator* iterator, size_t max_rows);
+  bool ends_revision() const { return ends_revision_; }
+  // Whether the rows are what a range delete leaves: consecutive tombstones of
+  // one revision, in key order.
+  bool IsRangeDelete() const;
   bool empty() const { return rows_.empty(); }
   size_t size() const { return rows_.size(); }
   uint64_t bytes() const { return bytes_; }  // of the rows in the table
@@ -74,6 +79,7 @@ class RestoreBatch {
   size_t value_bytes_;
   std::vector<KeyRecord> rows_;
   uint64_t bytes_ = 0;
+  bool ends_revision_ = true;
   Arena copies_;
   std::vector<Item> order_;
 };

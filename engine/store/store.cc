@@ -1,7 +1,6 @@
 #include "engine/store/store.h"
 
 #include <algorithm>
-#include <array>
 
 #include "engine/errors.h"
 #include "engine/history/table.h"
@@ -73,7 +72,6 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
       level_(options.level),
       hashes_compactions_(work.hashes_compactions &&
                           level_.CompactionsLeaveHashes()),
-      resident_index_bytes_(options.index_file.resident_bytes),
       works_on_close_(options.index_file.write_on_close),
       worker_(options.flusher),
       state_(
@@ -265,22 +263,10 @@ StatusOr<std::vector<std::pair<std::string, std::string>>> StoreImpl::List(
 
 // --- changes ---
 
-// Waiting for the disk here does not block reads; waiting in a write would.
 void StoreImpl::Prefetch(std::span<const std::string_view> keys) {
   if (keys.size() < 2) return;
-  const Keyspace& space = keyspace();
-  const auto group = [keys](size_t from) {
-    return keys.subspan(from, std::min(keys.size() - from, Layer::kWarmKeys));
-  };
-  for (size_t i = 0; i < keys.size(); i += Layer::kWarmKeys) {
-    const ReaderLock lock(&space.lock);
-    if (space.index.file_bytes() <= resident_index_bytes_) break;
-    space.index.Warm(group(i), /*from_disk=*/true);
-  }
-  for (size_t i = 0; i < keys.size(); i += Layer::kWarmKeys) {
-    const ReaderLock lock(&space.lock);
-    space.index.Warm(group(i), /*from_disk=*/false);
-  }
+  state_.Prefetch(keys, /*from_disk=*/true);
+  state_.Prefetch(keys, /*from_disk=*/false);
 }
 
 StatusOr<TxnResult> StoreImpl::Txn(const TxnRequest& request) {
@@ -291,15 +277,8 @@ StatusOr<TxnResult> StoreImpl::Txn(const TxnRequest& request) {
 }
 
 StatusOr<OpsResult> StoreImpl::Write(std::string_view ops) {
-  std::array<std::string_view, kPrefetchKeys> keys;
   size_t count = 0;
-  PlainOp op;
-  for (std::string_view rest = ops;
-       count < keys.size() && ConsumeOp(&rest, &op);) {
-    keys[count++] = op.key;
-  }
-  Prefetch(std::span(keys).first(count));
-  StatusOr<OpsResult> result = state_.WriteOps(ops);
+  StatusOr<OpsResult> result = state_.WriteOps(ops, &count);
   if (result.ok() && count > 1) Bump(&txns_);
   return result;
 }

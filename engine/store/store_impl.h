@@ -172,7 +172,6 @@ class StoreImpl final : public Store {
   const std::unique_ptr<Backend> backend_;
   const Level level_;
   const bool hashes_compactions_;
-  const uint64_t resident_index_bytes_;
   const bool works_on_close_;  // IndexFileOptions::write_on_close
 
   Worker worker_;

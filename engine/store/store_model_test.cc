@@ -173,6 +173,7 @@ class Pair {
     options.batch_changes = random_.Between(1, 60);
     options.compaction_batch = random_.Between(1, 20);
     options.compaction_stage = random_.Between(1, 40);
+    options.eager_deletes_max = times_random_.Below(4);
     options.index_file = {.changes = options.batch_changes,
                           .piece_bytes = 200,
                           .pause = {},
