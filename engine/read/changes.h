@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -40,15 +39,16 @@ struct ChangeRequest {
   // for it does not refuse it.
   bool held = false;
   bool unstamped = false;  // the caller needs no Change::stamp
-  // If set, the limits may end the list inside a revision, so that one of any
-  // size needs little memory. The list begins at this change of `from`.
-  std::optional<uint32_t> from_sub = std::nullopt;
+  // For reading a revision of any size in parts: the list ends inside one after
+  // this many of its changes, and begins at the change `from_sub` of `from`.
+  uint32_t max_of_revision = UINT32_MAX;
+  uint32_t from_sub = 0;
 };
 
 struct ChangeList {
   std::vector<Change> changes;
   Revision next{};                  // where to continue
-  uint32_t next_sub = 0;            // see ChangeRequest::from_sub
+  uint32_t next_sub = 0;            // 0 unless it ends inside a revision
   std::shared_ptr<const void> pin;  // keeps what `changes` point to
 };
 

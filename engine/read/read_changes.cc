@@ -52,7 +52,8 @@ Status ReadStored(const ChangeRequest& request, const View& view, Revision end,
   Arena* const copies = iterator->stays() ? nullptr : AddArena(list);
   const Revision from = std::max(request.from, Revision(0));
   Revision last;
-  const ChangeId first = {from, request.from_sub.value_or(0)};
+  uint32_t count = 0;  // of its changes
+  const ChangeId first = {from, request.from_sub};
   list->next_sub = 0;
   for (iterator->Seek(RevisionKey(first, /*tombstone=*/false).view());
        iterator->Valid(); iterator->Next()) {
@@ -64,11 +65,13 @@ Status ReadStored(const ChangeRequest& request, const View& view, Revision end,
     }
     const Revision main = change.id.main;
     if (main >= end) break;
-    if ((main != last || request.from_sub) && size->Reaches(request)) {
+    if (main == last ? count == request.max_of_revision
+                     : size->Reaches(request)) {
       list->next = main;
       list->next_sub = main == last ? change.id.sub : 0;
       return Status::Ok();
     }
+    count = main == last ? count + 1 : 1;
     last = main;
     change.kv = iterator->value();
     if (copies != nullptr) change.kv = copies->Copy(change.kv);
@@ -88,10 +91,10 @@ Status ReadRecent(const ChangeRequest& request, const ReadState& state,
     Memtable::Cursor change(state.MemtableOf(list->next),
                             {list->next, std::exchange(list->next_sub, 0)},
                             list->next + 1);
-    for (;;) {
+    for (uint32_t count = 0;; ++count) {
       ASSIGN_OR_RETURN(const bool valid, change.Next());
       if (!valid) break;
-      if (request.from_sub && size->Reaches(request)) {
+      if (count == request.max_of_revision) {
         list->next_sub = change.id().sub;
         return Status::Ok();
       }
@@ -124,7 +127,7 @@ StatusOr<ChangeList> ReadChanges(const Keyspace& keyspace,
   ChangeList list;
   ChangeSize size;
   list.next = request.from;
-  list.next_sub = request.from_sub.value_or(0);
+  list.next_sub = request.from_sub;
   list.pin = state;
   const Revision in_memory = state->first_in_memtables();
   if (list.next < in_memory) {

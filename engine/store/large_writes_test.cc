@@ -179,10 +179,10 @@ TEST(LargeWritesTest, ALargeRevisionIsReadInParts) {
     uint32_t count = 0;
     for (ChangeRequest request = {.from = Revision(2),
                                   .end = Revision(4),
-                                  .from_sub = 0};
+                                  .max_of_revision = 700};
          request.from < request.end;) {
       const ChangeList list = bed.store()->ReadChanges(request).value();
-      ASSERT_LE(list.changes.size(), request.max_changes);
+      ASSERT_LE(list.changes.size(), 1400u);
       for (const Change& change : list.changes) {
         ASSERT_EQ(change.id,
                   (ChangeId{Revision(2 + count / kKeys), count % kKeys}));

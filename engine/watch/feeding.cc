@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/format.h"
 #include "base/host/fault_domain.h"
 #include "base/limits.h"
 #include "base/memory.h"
@@ -96,16 +95,18 @@ bool WatchHubImpl::FeedNew() {
     if (watchers_ == 0) return false;
     request.from = fed_ + 1;
   }
-  StatusOr<ChangeList> list = store_->ReadChanges(request);
+  bool sieved = false;
+  StatusOr<ChangeList> list = ReadChanges(request, /*live=*/true, &sieved);
   if (list.ok()) {
     new_large_ = LargeRevision::Take(&*list, request.from, /*live=*/true,
-                                     &large_events_);
+                                     sieved, &large_events_);
     if (new_large_ != nullptr) return true;
   }
   Fed fed;
   {
     const MutexLock lock(&mutex_);
     if (watchers_ == 0 || fed_ + 1 != request.from) return true;  // hub slept
+    if (sieved && !SievedForAll(request.from, /*live=*/true)) return true;
     if (list.status().code() == Code::kOutOfRange) {
       LeaveBehind();
     } else if (!list.ok()) {
@@ -355,17 +356,17 @@ bool WatchHubImpl::FeedBehind() {
     request.max_bytes *= (step_factor_ + 1) / 2;
   }
   const Revision now = store_->revision();
-  StatusOr<ChangeList> list = behind_reader_
-                                  ? behind_reader_->Read(*store_, request)
-                                  : store_->ReadChanges(request);
+  bool sieved = false;
+  StatusOr<ChangeList> list = ReadChanges(request, /*live=*/false, &sieved);
   if (list.ok()) {
     behind_large_ = LargeRevision::Take(&*list, request.from, /*live=*/false,
-                                        &large_events_);
+                                        sieved, &large_events_);
     if (behind_large_ != nullptr) return true;
   }
   Fed fed;
   {
     const MutexLock lock(&mutex_);
+    if (sieved && !SievedForAll(request.from, /*live=*/false)) return true;
     if (list.ok()) {
       DeliverBehind(*list, request.from, now, &fed);
     } else if (list.status().code() == Code::kOutOfRange) {
@@ -450,87 +451,6 @@ void WatchHubImpl::RefuseCompacted(Fed* fed) {
     stream->controls.push_back(
         {.id = watcher->id, .canceled = true, .compact_revision = compacted});
     RemoveWatcher(watcher);
-    Touch(stream, fed);
-  }
-}
-
-// --- large revisions ---
-
-// Watchers come and go while the events are built, so they are matched again
-// afterwards.
-void WatchHubImpl::FeedLarge(std::unique_ptr<LargeRevision>* large) {
-  if ((*large)->building()) {
-    (*large)->BuildSome(*store_);
-    if ((*large)->met_damage()) large_damage_ = true;
-    return;
-  }
-  Fed fed;
-  {
-    const MutexLock lock(&mutex_);
-    const bool done = (*large)->live() ? DeliverNewLarge(large->get(), &fed)
-                                       : DeliverBehindLarge(large->get(), &fed);
-    if (!done) return;
-    TouchProgress(&fed);
-  }
-  large->reset();
-  Finish(&fed);
-}
-
-bool WatchHubImpl::DeliverNewLarge(LargeRevision* large, Fed* fed) {
-  if (watchers_ == 0 || fed_ + 1 != large->from()) return true;  // hub slept
-  LargeDelivery delivery = large->Match(
-      interests_, [](const Watcher& watcher) { return !watcher.behind; });
-  if (large->building()) return false;
-  fed_ = large->revision();
-  std::erase_if(delivery.watchers, [this](Watcher* watcher) {
-    mutex_.AssertHeld();
-    return !KeepsUp(watcher, fed_);
-  });
-  Deliver(*large, std::move(delivery), /*header=*/fed_, fed);
-  return true;
-}
-
-bool WatchHubImpl::DeliverBehindLarge(LargeRevision* large, Fed* fed) {
-  const Revision next = large->revision() + 1;
-  const std::vector<Watcher*> chosen = behind_.Choose(large->from(), next);
-  for (Watcher* watcher : chosen) watcher->chosen = true;
-  LargeDelivery delivery = large->Match(
-      interests_, [](const Watcher& watcher) { return watcher.chosen; });
-  for (Watcher* watcher : chosen) watcher->chosen = false;
-  if (large->building()) return false;
-  Advance(chosen, next, fed);
-  Deliver(*large, std::move(delivery), /*header=*/store_->revision(), fed);
-  return true;
-}
-
-void WatchHubImpl::Deliver(const LargeRevision& large, LargeDelivery delivery,
-                           Revision header, Fed* fed) {
-  const std::vector<Watcher*> takers = std::exchange(delivery.watchers, {});
-  RefuseTooLarge(delivery.refused, large.revision(), fed);
-  fed->prev_wanted = std::exchange(delivery.prev_wanted, {});
-  if (takers.empty()) return;
-  const uint64_t number = window_.AddLarge(
-      std::make_shared<const LargeDelivery>(std::move(delivery)), large.bytes(),
-      takers.size());
-  window_.EndStep();
-  for (Watcher* watcher : takers) {
-    AddPending(watcher, number, large.revision(), large.live(), header, fed);
-  }
-}
-
-// Leaving the previous values out would claim that they were compacted.
-void WatchHubImpl::RefuseTooLarge(const std::vector<Watcher*>& watchers,
-                                  Revision revision, Fed* fed) {
-  if (watchers.empty()) return;
-  const std::string reason = Format(
-      "etcdserver: too many requests (the previous values of revision {} do "
-      "not fit in memory; watch fewer keys, or without prev_kv)",
-      revision);
-  logger_->Warn("canceled watchers",
-                {{"watchers", watchers.size()}, {"reason", reason}});
-  for (Watcher* watcher : watchers) {
-    Stream* const stream = watcher->stream;
-    Cancel(stream, watcher->id, reason);
     Touch(stream, fed);
   }
 }

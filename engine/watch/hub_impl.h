@@ -27,7 +27,7 @@ namespace strata::engine {
 // for the store or a client.
 //
 // Files: hub.cc (streams and watchers), take.cc (the responses of Next()),
-// feeding.cc (feeding), progress.cc (progress notifications).
+// feeding.cc and large_feeding.cc, progress.cc (progress notifications).
 class WatchHubImpl final : public WatchHub {
  public:
   // While all watchers together hold little, each may wait for this many events
@@ -105,7 +105,7 @@ class WatchHubImpl final : public WatchHub {
   // Drops the pending events; they will be read from the store again.
   void FallBehind(Watcher* watcher) REQUIRES(mutex_);
 
-  // --- feeding.cc ---
+  // --- feeding.cc and large_feeding.cc ---
   void Post();  // any thread
   void Run();
   bool FeedNew();
@@ -113,6 +113,18 @@ class WatchHubImpl final : public WatchHub {
   // Makes behind_reader_ read the keys of all these watchers, or resets it if
   // they have too many ranges.
   void Cover(const std::vector<Watcher*>& chosen) REQUIRES(mutex_);
+  // For the synced watchers if `live`, or else for those that are behind. A
+  // revision that does not fit in memory comes alone and `sieved`: with only
+  // the changes that its watchers so far want. If even those do not fit, the
+  // watchers of the most are canceled.
+  StatusOr<ChangeList> ReadChanges(ChangeRequest request, bool live,
+                                   bool* sieved) EXCLUDES(mutex_);
+  StatusOr<ChangeList> ReadWatched(const ChangeRequest& request, bool live,
+                                   uint64_t fit) EXCLUDES(mutex_);
+  std::vector<Watcher*> WatchersOf(Revision revision, bool live) const
+      REQUIRES(mutex_);
+  // False if the revision has got another watcher since it was sieved.
+  bool SievedForAll(Revision revision, bool live) const REQUIRES(mutex_);
   // One step of a large revision; resets `*large` after the last one.
   void FeedLarge(std::unique_ptr<LargeRevision>* large);
   // These return false, and deliver nothing, if events must be built first.
@@ -120,8 +132,8 @@ class WatchHubImpl final : public WatchHub {
   bool DeliverBehindLarge(LargeRevision* large, Fed* fed) REQUIRES(mutex_);
   void Deliver(const LargeRevision& large, LargeDelivery delivery,
                Revision header, Fed* fed) REQUIRES(mutex_);
-  void RefuseTooLarge(const std::vector<Watcher*>& watchers, Revision revision,
-                      Fed* fed) REQUIRES(mutex_);
+  void RefuseTooLarge(const std::vector<Watcher*>& watchers,
+                      const std::string& why, Fed* fed) REQUIRES(mutex_);
   // Whether a synced watcher has space for events of `revision`. If not, it is
   // behind from now on.
   bool KeepsUp(Watcher* watcher, Revision revision) REQUIRES(mutex_);

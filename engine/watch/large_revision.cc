@@ -29,6 +29,7 @@ size_t FirstLarge(const std::vector<Change>& changes) {
 
 std::unique_ptr<LargeRevision> LargeRevision::Take(ChangeList* list,
                                                    Revision from, bool live,
+                                                   bool sieved,
                                                    LargeEventsCache* cache) {
   std::vector<Change>& changes = list->changes;
   const size_t first = FirstLarge(changes);
@@ -37,7 +38,7 @@ std::unique_ptr<LargeRevision> LargeRevision::Take(ChangeList* list,
   list->next = first > 0 ? revision : revision + 1;
   while (changes.back().id.main >= list->next) changes.pop_back();
   if (first > 0) return nullptr;
-  std::unique_ptr<LargeRevision> large(new LargeRevision(from, live));
+  std::unique_ptr<LargeRevision> large(new LargeRevision(from, live, sieved));
   if (!large->FindSegments(changes)) return nullptr;
   large->list_ = std::move(*list);
   large->ShareEvents(cache);
@@ -58,27 +59,31 @@ bool LargeRevision::FindSegments(const std::vector<Change>& changes) {
   return segment_ends_.size() <= kMaxSegments;
 }
 
-void LargeRevision::ShareEvents(LargeEventsCache* cache) {
-  if (cache->max_bytes == 0) {
+uint64_t LargeEventsCache::Limit() {
+  if (max_bytes == 0) {
     const uint64_t memory = AvailableMemoryBytes();
-    cache->max_bytes = memory > 0 ? memory / 2 : UINT64_MAX;
+    max_bytes = memory > 0 ? memory / 2 : UINT64_MAX;
   }
+  return max_bytes;
+}
+
+void LargeRevision::ShareEvents(LargeEventsCache* cache) {
   std::erase_if(cache->by_revision,
                 [](const auto& each) { return each.second.expired(); });
-  room_bytes_ = cache->max_bytes;
+  room_bytes_ = cache->Limit();
   for (const auto& [at, weak] : cache->by_revision) {
     const auto other = at == revision() ? nullptr : weak.lock();
     if (other) room_bytes_ -= std::min<uint64_t>(room_bytes_, other->bytes);
   }
   std::weak_ptr<LargeEvents>& cached = cache->by_revision[revision()];
-  events_ = cached.lock();
+  if (!sieved_) events_ = cached.lock();
   // A compaction at this revision may have removed some of its changes.
   if (events_ == nullptr || events_->events.size() != keys_.size()) {
     events_ = std::make_shared<LargeEvents>();
     events_->events.resize(keys_.size());
     events_->built.resize((keys_.size() + kBlockEvents - 1) / kBlockEvents);
     events_->bytes = keys_.size() * sizeof(EventList::value_type);
-    cached = events_;
+    if (!sieved_) cached = events_;
   }
 }
 

@@ -33,6 +33,8 @@ struct LargeEvents {
 // The LargeEvents that are still in use, so that a watcher that reaches a
 // revision later shares them. Used by the feeder only.
 struct LargeEventsCache {
+  uint64_t Limit();  // max_bytes, looked up if necessary
+
   // Previous values are not read once all of them together take this much.
   // 0: half of the memory, which is slow to look up, and so only when needed.
   uint64_t max_bytes = UINT64_MAX;
@@ -59,14 +61,16 @@ class LargeRevision {
 
   // If `list` begins with a large revision, takes that from it. Otherwise
   // returns null, and shortens `list` to end before any large revision. `from`
-  // is where the list was read from; `live` is as for WatchEvent.
+  // is where the list was read from; `live` is as for WatchEvent. A `sieved`
+  // list has only some of the changes, so it shares no events.
   static std::unique_ptr<LargeRevision> Take(ChangeList* list, Revision from,
-                                             bool live,
+                                             bool live, bool sieved,
                                              LargeEventsCache* cache);
 
   Revision from() const { return from_; }
   Revision revision() const { return list_.changes.front().id.main; }
   bool live() const { return live_; }
+  bool sieved() const { return sieved_; }
   size_t bytes() const { return events_->bytes; }
 
   // Matches the changes with the watchers for which `takes` is true. The result
@@ -84,7 +88,8 @@ class LargeRevision {
  private:
   using Depth = LargeEvents::Depth;
 
-  LargeRevision(Revision from, bool live) : from_(from), live_(live) {}
+  LargeRevision(Revision from, bool live, bool sieved)
+      : from_(from), live_(live), sieved_(sieved) {}
 
   // False if the changes are too unordered to be matched by segments.
   bool FindSegments(const std::vector<Change>& changes);
@@ -96,6 +101,7 @@ class LargeRevision {
 
   const Revision from_;
   const bool live_;
+  const bool sieved_;
   bool met_damage_ = false;
   ChangeList list_;
   std::vector<std::string_view> keys_;  // of list_.changes

@@ -133,5 +133,29 @@ TEST(LargeRevisionTest, PreviousValuesThatDoNotFitCancelOnlyTheirWatchers) {
   }
 }
 
+TEST(LargeRevisionTest, ARevisionThatDoesNotFitCancelsOnlyItsWidestWatchers) {
+  WatchWorld world(/*max_large_bytes=*/100'000);
+  for (int i = 10'000; i < 30'000; ++i) world.Put(std::to_string(i), "v");
+  const Revision start = world.store()->revision() + 1;
+  const auto watch = [&](const std::string& when) {
+    world.stream("all" + when)->Watch({.range = {"1", "3"}, .start = start});
+    world.stream("some" + when)
+        ->Watch({.range = {"29000", "4"}, .start = start});
+    world.stream("one" + when)
+        ->Watch({.range = {.key = "11400"}, .start = start});
+  };
+  watch("live");
+  TxnRequest txn;
+  txn.success.emplace_back(DeleteRangeRequest{.range = {"1", "3"}});
+  world.Txn(txn);
+  world.Put("31000", "after");
+  for (const std::string when : {"live", "late"}) {
+    if (when == "late") watch(when);
+    EXPECT_TRUE(world.TakeAll("all" + when).back().canceled);
+    EXPECT_EQ(Summary(world.TakeAll("some" + when)), "-29000..-29999 +31000");
+    EXPECT_EQ(Summary(world.TakeAll("one" + when)), "-11400");
+  }
+}
+
 }  // namespace
 }  // namespace strata::engine

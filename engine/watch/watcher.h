@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -44,6 +45,8 @@ struct Watcher {
   bool fed = false;     // has pending events from such a step
   // Behind, and its keys are among those of the hub's ChangeReader.
   bool covered = false;
+  // The last revision that was sieved for it while it was behind, and synced.
+  std::array<Revision, 2> sieved = {};
   size_t behind_slot = 0;
   // If behind, the first revision not yet matched. If synced, every fed
   // revision has been matched, and the watcher wants nothing before this one.

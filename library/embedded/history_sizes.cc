@@ -19,13 +19,16 @@ constexpr size_t kMarkFieldBytes = 8;
 constexpr size_t kMarkBytes = 2 * kMarkFieldBytes;
 // A row's name and its header in a page.
 constexpr uint64_t kRowFrameBytes = 33;
+// A larger revision is read in parts.
+constexpr uint32_t kPartChanges = 4096;
 
 }  // namespace
 
 // After a power loss, or in a database that was replaced, the same revisions
 // may have other changes.
 uint32_t HistorySizes::Checksum(std::string_view marks, Revision last) const {
-  const auto list = store_->ReadChanges({.from = last, .end = last + 1});
+  const auto list = store_->ReadChanges(
+      {.from = last, .end = last + 1, .max_of_revision = kPartChanges});
   const bool found = list.ok() && !list->changes.empty();
   return crc32c::Extend(found ? crc32c::Value(list->changes.back().kv) : 0,
                         marks);
@@ -74,16 +77,23 @@ StatusOr<uint64_t> HistorySizes::Advance(uint64_t max_bytes) {
   uint64_t read = 0;
   while (marks_.back().revision < newest && read < max_bytes) {
     Mark mark = marks_.back();
-    ASSIGN_OR_RETURN(
-        const engine::ChangeList list,
-        store_->ReadChanges({.from = mark.revision + 1, .end = newest + 1}));
-    for (const engine::Change& change : list.changes) {
-      if (change.id.main != mark.revision) Add(mark);
-      ASSIGN_OR_RETURN(const uint64_t replaced, ReplacedBy(change));
-      mark = {change.id.main, mark.total + replaced};
-      read += kRowFrameBytes + change.kv.size() + replaced;
-    }
-    Add({list.next - 1, mark.total});
+    engine::ChangeRequest request = {.from = mark.revision + 1,
+                                     .end = newest + 1,
+                                     .max_of_revision = kPartChanges};
+    do {
+      ASSIGN_OR_RETURN(const engine::ChangeList list,
+                       store_->ReadChanges(request));
+      for (const engine::Change& change : list.changes) {
+        if (change.id.main != mark.revision) Add(mark);
+        ASSIGN_OR_RETURN(const uint64_t replaced, ReplacedBy(change));
+        mark = {change.id.main, mark.total + replaced};
+        read += kRowFrameBytes + change.kv.size() + replaced;
+      }
+      request.from = list.next;
+      request.from_sub = list.next_sub;
+      request.end = list.next + 1;
+    } while (request.from_sub > 0);
+    Add({request.from - 1, mark.total});
   }
   return read;
 }
