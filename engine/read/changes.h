@@ -39,11 +39,16 @@ struct ChangeRequest {
   // for it does not refuse it.
   bool held = false;
   bool unstamped = false;  // the caller needs no Change::stamp
+  // For reading a revision of any size in parts: the list ends inside one after
+  // this many of its changes, and begins at the change `from_sub` of `from`.
+  uint32_t max_of_revision = UINT32_MAX;
+  uint32_t from_sub = 0;
 };
 
 struct ChangeList {
   std::vector<Change> changes;
   Revision next{};                  // where to continue
+  uint32_t next_sub = 0;            // 0 unless it ends inside a revision
   std::shared_ptr<const void> pin;  // keeps what `changes` point to
 };
 

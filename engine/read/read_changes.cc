@@ -52,7 +52,10 @@ Status ReadStored(const ChangeRequest& request, const View& view, Revision end,
   Arena* const copies = iterator->stays() ? nullptr : AddArena(list);
   const Revision from = std::max(request.from, Revision(0));
   Revision last;
-  for (iterator->Seek(RevisionKey({from, 0}, /*tombstone=*/false).view());
+  uint32_t count = 0;  // of its changes
+  const ChangeId first = {from, request.from_sub};
+  list->next_sub = 0;
+  for (iterator->Seek(RevisionKey(first, /*tombstone=*/false).view());
        iterator->Valid(); iterator->Next()) {
     Change change;
     if (!ParseRevisionKey(iterator->key(), &change.id, &change.tombstone)) {
@@ -62,10 +65,13 @@ Status ReadStored(const ChangeRequest& request, const View& view, Revision end,
     }
     const Revision main = change.id.main;
     if (main >= end) break;
-    if (main != last && size->Reaches(request)) {
+    if (main == last ? count == request.max_of_revision
+                     : size->Reaches(request)) {
       list->next = main;
+      list->next_sub = main == last ? change.id.sub : 0;
       return Status::Ok();
     }
+    count = main == last ? count + 1 : 1;
     last = main;
     change.kv = iterator->value();
     if (copies != nullptr) change.kv = copies->Copy(change.kv);
@@ -75,6 +81,33 @@ Status ReadStored(const ChangeRequest& request, const View& view, Revision end,
   }
   list->next = std::max(end, request.from);
   return iterator->status();
+}
+
+// Continues `list` with the memtables' changes before `end`.
+Status ReadRecent(const ChangeRequest& request, const ReadState& state,
+                  Revision end, ChangeSize* size, ChangeList* list) {
+  Arena* copies = nullptr;
+  for (; list->next < end && !size->Reaches(request); ++list->next) {
+    Memtable::Cursor change(state.MemtableOf(list->next),
+                            {list->next, std::exchange(list->next_sub, 0)},
+                            list->next + 1);
+    for (uint32_t count = 0;; ++count) {
+      ASSIGN_OR_RETURN(const bool valid, change.Next());
+      if (!valid) break;
+      if (count == request.max_of_revision) {
+        list->next_sub = change.id().sub;
+        return Status::Ok();
+      }
+      std::string_view row = change.row();
+      if (!change.stays()) {
+        if (copies == nullptr) copies = AddArena(list);
+        row = copies->Copy(row);
+      }
+      list->changes.push_back({change.id(), change.tombstone(), row});
+      size->Add(row);
+    }
+  }
+  return Status::Ok();
 }
 
 }  // namespace
@@ -94,19 +127,15 @@ StatusOr<ChangeList> ReadChanges(const Keyspace& keyspace,
   ChangeList list;
   ChangeSize size;
   list.next = request.from;
+  list.next_sub = request.from_sub;
   list.pin = state;
   const Revision in_memory = state->first_in_memtables();
   if (list.next < in_memory) {
     RETURN_IF_ERROR(ReadStored(request, *state->view, std::min(end, in_memory),
                                &size, &list));
   }
-  while (list.next >= in_memory && list.next < end && !size.Reaches(request)) {
-    state->MemtableOf(list.next)->ForEachAt(
-        list.next, [&](const Memtable::Entry& entry) {
-          list.changes.push_back({entry.id, entry.tombstone, entry.value});
-          size.Add(entry.value);
-        });
-    ++list.next;
+  if (list.next >= in_memory) {
+    RETURN_IF_ERROR(ReadRecent(request, *state, end, &size, &list));
   }
   if (!request.unstamped) RETURN_IF_ERROR(AddStamps(*state, &list));
   return list;
