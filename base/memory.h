@@ -54,6 +54,10 @@ uint64_t AvailableMemoryBytes(const std::string& root = "");
 // including caches that can be dropped. Only for decisions about this moment.
 uint64_t FreeMemoryBytes(const std::string& root = "");
 
+// Like FreeMemoryBytes, but the machine's free swap counts too. The limit of a
+// control group still holds.
+uint64_t ObtainableMemoryBytes(const std::string& root = "");
+
 // MemAvailable in bytes, from the text of /proc/meminfo; 0 if it is missing.
 uint64_t ParseAvailableMemory(std::string_view meminfo);
 

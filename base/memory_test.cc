@@ -44,6 +44,15 @@ TEST_F(ContainerTest, TheLimitOfAContainerCounts) {
   EXPECT_EQ(FreeMemoryBytes(root_), 400'000u);
 }
 
+TEST_F(ContainerTest, SwapIsObtainableUpToTheLimit) {
+  Write("/proc/meminfo", "MemAvailable: 100 kB\nSwapFree: 900 kB\n");
+  EXPECT_EQ(FreeMemoryBytes(root_), 100u << 10);
+  EXPECT_EQ(ObtainableMemoryBytes(root_), 1000u << 10);
+  Write("/proc/self/cgroup", "0::/\n");
+  Write("/sys/fs/cgroup/memory.max", "500000\n");
+  EXPECT_EQ(ObtainableMemoryBytes(root_), 500'000u);
+}
+
 TEST_F(ContainerTest, TheLimitOfAGroupAboveCounts) {
   Write("/proc/meminfo", "MemAvailable: 1000 kB\n");
   Write("/proc/self/cgroup", "0::/system.slice/strata.service\n");

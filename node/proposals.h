@@ -117,7 +117,7 @@ class Proposals final : public Consensus {
   SpaceGate* const space_;  // null: disk space is not watched
   const Grow grow_;
   const QuotaRoom quota_;
-  const WriteMemory memory_{store_};
+  const WriteMemory memory_{store_, member_->options.backend};
   const uint64_t max_request_bytes_;
   const uint64_t max_memtable_bytes_;
   const uint64_t max_applied_gap_;

@@ -12,15 +12,20 @@
 #include "engine/key_value.h"
 #include "engine/read/range.h"
 #include "engine/store/pinned_reader.h"
+#include "engine/store/write_cost.h"
 #include "node/proto/raft_internal.pb.h"
+#include "node/state/convert.h"
 
 namespace strata::node {
 namespace {
 
-// What a write needs besides the copies of its bytes. A replay needs the most,
-// so both figures are upper estimates for a replay.
+// An operation of a message needs this for itself, its request and its result.
 constexpr uint64_t kBytesPerOperation = 640;
+// For a key of a deleted range that is held in memory until it is flushed.
 constexpr uint64_t kBytesPerKeyOfRange = 384;
+// The keys that a revision deletes one by one need not be counted.
+static_assert(engine::kEagerDeletesMax * kBytesPerKeyOfRange <
+              kMemoryReserveBytes);
 // A flush needs this multiple of its memtable, which is allocated already.
 constexpr uint64_t kFlushPerMemtableByte = 2;
 // This many keys at each end of a range stand for the size of all its keys.
@@ -29,7 +34,7 @@ constexpr int64_t kSampledKeys = 16;
 // HasMemoryFor notices only a limit of the process, such as RLIMIT_DATA. A
 // container or the machine would grant the memory, and kill the process later.
 bool CanGet(uint64_t bytes) {
-  const uint64_t free = FreeMemoryBytes();  // 0 without /proc
+  const uint64_t free = ObtainableMemoryBytes();  // 0 without /proc
   return (free == 0 || bytes <= free) && HasMemoryFor(bytes);
 }
 
@@ -38,15 +43,26 @@ bool CanGet(uint64_t bytes) {
 // An estimate of the memory that one write takes until it is flushed.
 class WriteMemory::Need {
  public:
-  Need(const engine::Store* store, uint64_t request_bytes)
-      : store_(store), bytes_(kCopiesOfBytes * request_bytes) {}
+  explicit Need(const WriteMemory* owner) : owner_(owner) {}
 
-  void AddOperations(uint64_t count) { bytes_ += count * kBytesPerOperation; }
+  void AddMessage(uint64_t bytes, uint64_t operations) {
+    bytes_ += kCopiesOfBytes * bytes + kBytesPerOperation * operations;
+  }
+  // The log's entry is the only copy outside the engine.
+  void AddEncoded(uint64_t bytes, uint64_t operations) {
+    bytes_ += (1 + engine::kCopiesOfLargeBatch) * bytes +
+              engine::kBytesPerBatchOperation * operations;
+  }
 
   // A read that fails adds nothing, because the write will meet the same error.
-  void AddDelete(const KeyRange& range) {
+  void AddDelete(const DeleteRangeRequest& erase) {
+    const KeyRange& range = erase.range;
     if (range.single()) return;
-    const std::shared_ptr<engine::PinnedReader> reader = store_->Pin();
+    if (owner_->bounds_deletes_ && !erase.prev_kv) {
+      bytes_ += engine::kFewDeletes * kBytesPerKeyOfRange;
+      return;
+    }
+    const std::shared_ptr<engine::PinnedReader> reader = owner_->store_->Pin();
     const auto all = Read(*reader, {.range = range, .count_only = true});
     if (!all.ok()) return;
     const auto count = static_cast<uint64_t>(all->count);
@@ -57,7 +73,7 @@ class WriteMemory::Need {
 
   // Either branch may be taken.
   void AddTxn(const etcdserverpb::TxnRequest& txn) {
-    Need success(store_, 0), failure(store_, 0);
+    Need success(owner_), failure(owner_);
     success.AddBranch(txn.success());
     failure.AddBranch(txn.failure());
     bytes_ += std::max(success.bytes_, failure.bytes_);
@@ -69,12 +85,11 @@ class WriteMemory::Need {
  private:
   void AddBranch(
       const google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>& ops) {
-    AddOperations(ops.size());
+    AddMessage(/*bytes=*/0, ops.size());
     for (const etcdserverpb::RequestOp& op : ops) {
       if (op.has_request_txn()) AddTxn(op.request_txn());
-      if (!op.has_request_delete_range()) continue;
-      const etcdserverpb::DeleteRangeRequest& erase = op.request_delete_range();
-      AddDelete({erase.key(), erase.range_end()});
+      if (op.has_request_delete_range())
+        AddDelete(FromProto(op.request_delete_range()));
     }
   }
 
@@ -102,18 +117,22 @@ class WriteMemory::Need {
     return engine::ReadRange(*reader.keyspace(), request, std::nullopt);
   }
 
-  const engine::Store* store_;
-  uint64_t bytes_;
+  const WriteMemory* owner_;
+  uint64_t bytes_ = 0;
 };
 
 Status WriteMemory::Check(const PlainWrite& write) const {
-  Need need(store_, write.EncodedBytes({}));
-  need.AddOperations(write.operations());
+  Need need(this);
+  if (write.stays_encoded()) {
+    need.AddEncoded(write.EncodedBytes({}), write.operations());
+  } else {
+    need.AddMessage(write.EncodedBytes({}), write.operations());
+  }
   if (write.deletes_ranges()) {
     engine::PlainOp op = write.op();
-    if (!write.is_batch()) need.AddDelete(op.range());
+    if (!write.is_batch()) need.AddDelete({.range = op.range()});
     for (std::string_view ops = write.ops(); engine::ConsumeOp(&ops, &op);) {
-      need.AddDelete(op.range());
+      need.AddDelete({.range = op.range()});
     }
   }
   return need.is_small() ? Status::Ok() : Check(need, *admitted_bytes_);
@@ -121,12 +140,11 @@ Status WriteMemory::Check(const PlainWrite& write) const {
 
 Status WriteMemory::Admit(Proposal* proposal) const {
   const etcdserverpb::InternalRaftRequest& request = *proposal->request;
-  Need need(store_, proposal->bytes);
+  Need need(this);
+  need.AddMessage(proposal->bytes, /*operations=*/0);
   if (request.has_txn()) need.AddTxn(request.txn());
-  if (request.has_delete_range()) {
-    need.AddDelete(
-        {request.delete_range().key(), request.delete_range().range_end()});
-  }
+  if (request.has_delete_range())
+    need.AddDelete(FromProto(request.delete_range()));
   if (need.is_small()) return Status::Ok();
   proposal->reply =
       [admitted = admitted_bytes_, bytes = need.bytes(),

@@ -8,6 +8,7 @@
 #include "engine/store/store.h"
 #include "node/replication/replicator.h"
 #include "node/state/plain_write.h"
+#include "strata/storage_options.h"
 
 namespace strata::node {
 
@@ -19,11 +20,13 @@ namespace strata::node {
 // admitted, without a system call. A refusal is a ShortageError. Thread-safe.
 class WriteMemory {
  public:
-  // The log, the memtable, the index and the flush each copy a write's bytes.
+  // Of a write that is proposed or replayed as a message: the log, the message,
+  // the memtable and the flush each have one.
   static constexpr uint64_t kCopiesOfBytes = 4;
 
   // `store` outlives this object.
-  explicit WriteMemory(const engine::Store* store) : store_(store) {}
+  WriteMemory(const engine::Store* store, BackendKind backend)
+      : store_(store), bounds_deletes_(backend == BackendKind::kBtree) {}
 
   // For a write that is applied before any other is admitted.
   Status Check(const PlainWrite& write) const;
@@ -36,6 +39,8 @@ class WriteMemory {
   Status Check(const Need& need, uint64_t admitted_bytes) const;
 
   const engine::Store* const store_;
+  // Whether the flush of a large range's delete takes constant memory.
+  const bool bounds_deletes_;
   // Shared with the replies, which may outlive this object.
   const std::shared_ptr<std::atomic<uint64_t>> admitted_bytes_ =
       std::make_shared<std::atomic<uint64_t>>(0);

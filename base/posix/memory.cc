@@ -159,6 +159,14 @@ uint64_t FreeMemoryBytes(const std::string& root) {
                   ReadGroups(root).free);
 }
 
+uint64_t ObtainableMemoryBytes(const std::string& root) {
+  const StandardDescriptorGuard guard;
+  const std::string meminfo = TextOf(root + "/proc/meminfo");
+  return std::min(
+      ParseAvailableMemory(meminfo) + MeminfoBytes(meminfo, "SwapFree:"),
+      ReadGroups(root).free);
+}
+
 uint64_t ParseAvailableMemory(std::string_view meminfo) {
   return MeminfoBytes(meminfo, "MemAvailable:");
 }

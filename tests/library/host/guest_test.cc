@@ -342,18 +342,21 @@ TEST_F(GuestTest, SurvivesTheAddressSpaceLimit) {
   });
 }
 
-// As one write, these keys need more than kHeapBytes. A tenth of them fits.
+// These keys do not fit into kHeapBytes with a message, or a copy, for each.
 constexpr int kManyKeys = 800'000;
 constexpr rlim_t kHeapBytes = 220 << 20;
+constexpr DeleteRangeRequest kDeleteOfManyKeys = {.range = {"n/", "n0"}};
 
-// The keys n/0/... to n/9/..., from `first` to before `end`.
-WriteBatch PutsOfTenths(int first, int end) {
+WriteBatch SmallPuts(int first, int end) {
   WriteBatch batch;
-  for (int tenth = first; tenth < end; ++tenth) {
-    for (int i = 0; i < kManyKeys / 10; ++i)
-      batch.Put(Format("n/{}/{:06}", tenth, i), "1");
-  }
+  for (int i = first; i < end; ++i) batch.Put(Format("n/{:07}", i), "1");
   return batch;
+}
+
+void PutManyKeys(Db* db) {
+  constexpr int kStep = kManyKeys / 10;
+  for (int i = 0; i < kManyKeys; i += kStep)
+    ASSERT_EQ(db->Write(SmallPuts(i, i + kStep)).status(), Status::Ok());
 }
 
 void ExpectRefusedForMemory(const Status& status) {
@@ -366,44 +369,82 @@ class LargeWriteTest : public GuestTest,
                        public testing::WithParamInterface<bool> {
  protected:
   // Runs `body` with little memory, and ends it as a crash would.
-  static void WithLittleMemory(const std::function<void(Db*)>& body) {
+  static void WithLittleMemory(const std::function<void(Db*)>& body,
+                               bool read_only = false) {
     InChild([&] {
       LimitHeap(kHeapBytes);
-      auto db = Db::Open("db", {.shared = GetParam()});
+      DbOptions options;
+      options.read_only = read_only;
+      options.shared = GetParam() && !read_only;
+      auto db = Db::Open("db", options);
       ASSERT_EQ(db.status(), Status::Ok());
       body(db->release());
+    });
+  }
+
+  // The reader comes first, because the writer may flush what it replays.
+  static void ExpectToOpenWith(int64_t keys) {
+    const auto count = [keys](Db* db) {
+      const auto all =
+          db->Range({.range = kDeleteOfManyKeys.range, .count_only = true});
+      ASSERT_EQ(all.status(), Status::Ok());
+      EXPECT_EQ(all->count, keys);
+    };
+    WithLittleMemory(count, /*read_only=*/true);
+    WithLittleMemory([&](Db* db) {
+      EXPECT_EQ(db->Put("next", "write").status(), Status::Ok());
+      count(db);
     });
   }
 };
 
 INSTANTIATE_TEST_SUITE_P(Shared, LargeWriteTest, testing::Bool());
 
-TEST_P(LargeWriteTest, IsRefusedBeforeItIsLoggedAndWorksInParts) {
+TEST_P(LargeWriteTest, ABatchOfSmallPutsFitsAndIsReplayed) {
+  constexpr int kPuts = 500'000;
+  WithLittleMemory([](Db* db) {
+    EXPECT_EQ(db->Write(SmallPuts(0, kPuts)).status(), Status::Ok());
+  });
+  ExpectToOpenWith(kPuts);
+}
+
+TEST_P(LargeWriteTest, TheDeleteOfAPrefixFitsAndIsReplayed) {
+  InChild([] { PutManyKeys(Db::Open("db").value().get()); });
+  WithLittleMemory([](Db* db) {
+    const auto erased = db->DeleteRange(kDeleteOfManyKeys);
+    ASSERT_EQ(erased.status(), Status::Ok());
+    EXPECT_EQ(erased->deleted, kManyKeys);
+  });
+  ExpectToOpenWith(0);
+}
+
+TEST_P(LargeWriteTest, WhatCannotFitIsRefusedBeforeItIsLogged) {
   WithLittleMemory([](Db* db) {
     const Revision before = db->revision();
-    ExpectRefusedForMemory(db->Write(PutsOfTenths(0, 4)).status());
+    WriteBatch batch;
+    for (int i = 0; i < 48; ++i)
+      batch.Put(Format("n/{}", i), std::string(1 << 20, 'v'));
+    LimitHeap(130 << 20);
+    ExpectRefusedForMemory(db->Write(batch).status());
     EXPECT_EQ(db->revision(), before);
+    EXPECT_EQ(db->Write(SmallPuts(0, 10)).status(), Status::Ok());
   });
+  ExpectToOpenWith(10);
+}
+
+TEST_F(GuestTest, ADeleteIsRefusedWhereTheBackendNeedsMemoryForEachKey) {
   InChild([] {
-    const auto db = Db::Open("db").value();
-    for (int tenth = 0; tenth < 10; ++tenth)
-      ASSERT_EQ(db->Write(PutsOfTenths(tenth, tenth + 1)).status(),
-                Status::Ok());
-  });
-  WithLittleMemory([](Db* db) {
-    const DeleteRangeRequest all = {.range = {"n/", "n0"}};
-    ExpectRefusedForMemory(db->DeleteRange(all).status());
+    const auto db = Db::Open("db", {.backend = BackendKind::kMem}).value();
+    PutManyKeys(db.get());
+    LimitHeap(kHeapBytes);
+    ExpectRefusedForMemory(db->DeleteRange(kDeleteOfManyKeys).status());
     TxnRequest otherwise;
-    otherwise.compare.push_back({.range = {.key = "n/0/000000"}});
-    otherwise.failure.emplace_back(all);
+    otherwise.compare.push_back({.range = {.key = "n/0000000"}});
+    otherwise.failure.emplace_back(kDeleteOfManyKeys);
     ExpectRefusedForMemory(db->Txn(otherwise).status());
-    const auto part = db->DeleteRange({.range = {"n/0", "n/1"}});
+    const auto part = db->DeleteRange({.range = {"n/", "n/001"}});
     ASSERT_EQ(part.status(), Status::Ok());
-    EXPECT_EQ(part->deleted, kManyKeys / 10);
-  });
-  WithLittleMemory([](Db* db) {
-    EXPECT_EQ(db->Put("next", "write").status(), Status::Ok());
-    EXPECT_EQ(db->GetStats()->keys, kManyKeys / 10 * 9 + 1);
+    EXPECT_EQ(part->deleted, 10'000);
   });
 }
 
