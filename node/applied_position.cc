@@ -34,7 +34,7 @@ Status AppliedPosition::ReplayEntry(const raft::Entry& entry,
 Status AppliedPosition::Replay(const DataDir& dir, Applier* applier) {
   Cluster& cluster = member_->cluster;
   uint64_t replayed = 0;
-  Command command;
+  Outline outline;
   cluster.SetStored(dir.stored_conf_state);
   for (const raft::Entry& entry : dir.entries) {
     if (entry.index == dir.applied + 1) cluster.SetStored(std::nullopt);
@@ -42,8 +42,8 @@ Status AppliedPosition::Replay(const DataDir& dir, Applier* applier) {
       RETURN_IF_ERROR(ReplayEntry(entry, applier));
       ++replayed;
     } else {
-      RETURN_IF_ERROR(DecodeCommand(entry, &command));
-      RETURN_IF_ERROR(cluster.Apply(command, /*store=*/nullptr));
+      RETURN_IF_ERROR(DecodeOutline(entry, &outline));
+      RETURN_IF_ERROR(cluster.Apply(outline.command, /*store=*/nullptr));
     }
   }
   cluster.SetStored(std::nullopt);
@@ -59,11 +59,11 @@ Status AppliedPosition::ReplayMembers(const DataDir& dir, LogIndex last) {
   Cluster& cluster = member_->cluster;
   Advance(dir.snapshot_index, dir.snapshot_term);
   cluster.SetStored(dir.stored_conf_state);
-  Command command;
+  Outline outline;
   for (const raft::Entry& entry : dir.entries) {
     if (entry.index > last) break;
-    RETURN_IF_ERROR(DecodeCommand(entry, &command));
-    RETURN_IF_ERROR(cluster.Apply(command, /*store=*/nullptr));
+    RETURN_IF_ERROR(DecodeOutline(entry, &outline));
+    RETURN_IF_ERROR(cluster.Apply(outline.command, /*store=*/nullptr));
     Advance(entry.index, entry.term);
   }
   cluster.SetStored(std::nullopt);

@@ -51,6 +51,12 @@ Status Undecided(const Status& damage) {
              damage.message()));
 }
 
+// REQUIRES: outline.request() is not null
+std::string DescribeOutline(const Outline& outline) {
+  if (!outline.batch) return DescribeRequest(*outline.request());
+  return DescribeBatch(*outline.request(), outline.batch->operations());
+}
+
 // Every member sees the user in the entry, so all count a user's leases.
 void CountLease(const etcdserverpb::InternalRaftRequest& applied,
                 CallerLedger* callers) {
@@ -203,9 +209,9 @@ void MemberMachine::Publish() {
 
 void MemberMachine::LogSlowWrite(const raft::Entry& entry, Duration took) {
   slow_log_.RequestTook(took, {{"written to the log and applied", took}}, [&] {
-    etcdserverpb::InternalRaftRequest request;
-    CHECK(request.ParseFromString(entry.data));
-    return DescribeRequest(request);
+    Outline outline;
+    CHECK_OK(DecodeOutline(entry, &outline));
+    return DescribeOutline(outline);
   });
 }
 
@@ -237,9 +243,8 @@ void MemberMachine::ApplyGroup(std::span<const raft::CommittedEntry> entries) {
       AddWrittenKeys(*ProposalOf(entry)->request, &keys);
       continue;
     }
-    next->status = DecodeCommand(*entry.entry, &next->command);
-    const auto* const request =
-        std::get_if<etcdserverpb::InternalRaftRequest>(&next->command);
+    next->status = DecodeOutline(*entry.entry, &next->outline);
+    const auto* const request = next->outline.request();
     if (request != nullptr) AddWrittenKeys(*request, &keys);
     ++next;
   }
@@ -276,14 +281,14 @@ Status MemberMachine::ReportDamage() {
   return Undecided(applier_.damage());
 }
 
+template <typename Function>
 StatusOr<ApplyResult> MemberMachine::ApplyRequest(
-    const etcdserverpb::InternalRaftRequest& request, LogIndex index, Term term,
-    Waiter waiter) {
+    const etcdserverpb::InternalRaftRequest& request, const Function& apply) {
   std::optional<std::string> version;
   if (request.has_v2() || request.has_cluster_version_set()) {
     version = member_->cluster.membership().cluster_version;
   }
-  StatusOr<ApplyResult> result = applier_.Apply(request, index, term, waiter);
+  StatusOr<ApplyResult> result = apply();
   if (version) LogVersionChange(*member_, *version);
   if (!applier_.damage().ok()) return ReportDamage();
   if (result.ok()) CountLease(request, callers_);
@@ -292,9 +297,11 @@ StatusOr<ApplyResult> MemberMachine::ApplyRequest(
 }
 
 void MemberMachine::ApplyProposed(const raft::CommittedEntry& entry) {
-  const bool had_room = TakeRoom(*ProposalOf(entry)->request);
-  StatusOr<ApplyResult> result = ApplyRequest(
-      *ProposalOf(entry)->request, entry.index, entry.term, Waiter::kClient);
+  const auto& request = *ProposalOf(entry)->request;
+  const bool had_room = TakeRoom(QuotaCost(request));
+  StatusOr<ApplyResult> result = ApplyRequest(request, [&] {
+    return applier_.Apply(request, entry.index, entry.term, Waiter::kClient);
+  });
   if (observer_ != nullptr) ObserveProposed(entry);
   apply_began_ = TellIfSlow(entry, apply_began_, result.status());
   Answer(had_room, std::move(result), ProposalOf(entry)->reply);
@@ -362,7 +369,8 @@ Time MemberMachine::TellIfSlow(const raft::CommittedEntry& entry, Time began,
 void MemberMachine::ApplyLogged(const raft::Entry& entry,
                                 const Decoded& decoded) {
   const bool stored = entry.index <= store_->applied();
-  const Command& command = decoded.command;
+  const Outline& outline = decoded.outline;
+  const Command& command = outline.command;
   Status status = decoded.status;
   if (status.ok() && !stored) status = CheckCommand(command, entry.index);
   if (!status.ok()) return Fail(status);
@@ -373,22 +381,23 @@ void MemberMachine::ApplyLogged(const raft::Entry& entry,
     return;
   }
   member_->history.BeforeApply(entry, store_);
-  const auto* request =
-      std::get_if<etcdserverpb::InternalRaftRequest>(&command);
+  const auto* request = outline.request();
   if (request == nullptr) return store_->EndEntry(entry.index, entry.term);
   const Time began = loop_->Now();
-  const bool had_room = TakeRoom(*request);
+  const bool had_room = TakeRoom(outline.batch ? outline.batch->quota_cost()
+                                               : QuotaCost(*request));
   const uint64_t id =
       request->has_v2() ? request->v2().id() : request->header().id();
+  const Waiter waiter =
+      proposals_->replicator()->Awaits(id) ? Waiter::kClient : Waiter::kNone;
   StatusOr<ApplyResult> result = ApplyRequest(
-      *request, entry.index, entry.term,
-      proposals_->replicator()->Awaits(id) ? Waiter::kClient : Waiter::kNone);
+      *request, [&] { return applier_.Apply(entry, outline, waiter); });
   apply_began_ = loop_->Now();
   const Duration took = apply_began_ - began;
   times_->AddApplied(*request, Counts(result.status()), took);
   if (slow_log_.IsSlow(took)) {
     slow_log_.ApplyTook(took, "", result.status(),
-                        [&] { return DescribeRequest(*request); });
+                        [&] { return DescribeOutline(outline); });
   }
   Answer(had_room, std::move(result), [this, id](auto answer) {
     proposals_->replicator()->Reply(id, std::move(answer), apply_began_);
@@ -397,8 +406,7 @@ void MemberMachine::ApplyLogged(const raft::Entry& entry,
 
 // Charges the request's possible growth to the quota, and returns whether it
 // fit.
-bool MemberMachine::TakeRoom(const etcdserverpb::InternalRaftRequest& request) {
-  const uint64_t cost = QuotaCost(request);
+bool MemberMachine::TakeRoom(uint64_t cost) {
   if (cost == 0) return true;
   const bool has_room = cost < room_;
   room_ -= std::min(cost, room_);

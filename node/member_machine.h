@@ -120,7 +120,7 @@ class MemberMachine final : public raft::Machine {
   // An entry that has no proposal here, as the log has it.
   struct Decoded {
     Status status;  // an error is reported when the entry's turn has come
-    Command command;
+    Outline outline;
   };
 
   // An entry of WriteNow.
@@ -142,10 +142,11 @@ class MemberMachine final : public raft::Machine {
   void ApplyOne(const raft::CommittedEntry& entry, const Decoded* logged);
   void ApplyProposed(const raft::CommittedEntry& entry);
   void ApplyLogged(const raft::Entry& entry, const Decoded& decoded);
+  // `apply` gives `request` to the applier.
+  template <typename Function>
   StatusOr<ApplyResult> ApplyRequest(
-      const etcdserverpb::InternalRaftRequest& request, LogIndex index,
-      Term term, Waiter waiter);
-  bool TakeRoom(const etcdserverpb::InternalRaftRequest& request);
+      const etcdserverpb::InternalRaftRequest& request, const Function& apply);
+  bool TakeRoom(uint64_t cost);
   void Answer(bool had_room, StatusOr<ApplyResult> result,
               const std::function<void(StatusOr<ApplyResult>)>& reply);
   Time TellIfSlow(const raft::CommittedEntry& entry, Time began,

@@ -168,7 +168,8 @@ class Store {
   // one revision, and subs in the order of the operations.
   virtual StatusOr<TxnResult> Txn(const TxnRequest& request) = 0;
   // Like a Txn of `ops`, which are encoded as in engine/store/plain_ops.h.
-  // REQUIRES: each is valid, and no put has a key that another one affects
+  // REQUIRES: each is valid, and no put keeps the lease of a key that an
+  // earlier one deletes
   virtual StatusOr<OpsResult> Write(std::string_view ops) = 0;
   // Immediately makes all revisions before `revision` unreadable; the space is
   // freed in bounded steps on the flusher. `done`, which may be null, is called

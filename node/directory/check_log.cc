@@ -53,17 +53,29 @@ bool IsStored(const raft::Entry& entry, const Command& command,
   return entry.index <= applied && (request == nullptr || !request->has_v2());
 }
 
+bool ChangesOnlyDatabase(const Command& command) {
+  const auto* request =
+      std::get_if<etcdserverpb::InternalRaftRequest>(&command);
+  if (request == nullptr)
+    return std::holds_alternative<std::monostate>(command);
+  return request->has_put() || request->has_delete_range() ||
+         request->has_txn() || request->has_range() ||
+         request->has_compaction() || request->has_lease_grant() ||
+         request->has_lease_revoke() || request->has_lease_checkpoint() ||
+         request->has_alarm() || request->has_authenticate();
+}
+
 // The last entry that stays in the log whatever other members have. A recovery
 // keeps all entries but an uncommitted removal of the member itself.
 StatusOr<LogIndex> LastDecided(const NodeOptions& options,
                                const WalContent& log, const DataDir& dir) {
   LogIndex decided = std::max(log.hard_state.commit, dir.applied);
   if (!options.recovering) return decided;
-  Command command;
+  Outline outline;
   for (const raft::Entry& entry : log.entries) {
     if (entry.index <= decided) continue;
-    RETURN_IF_ERROR(DecodeCommand(entry, &command));
-    const auto* const change = std::get_if<raft::ConfChange>(&command);
+    RETURN_IF_ERROR(DecodeOutline(entry, &outline));
+    const auto* const change = std::get_if<raft::ConfChange>(&outline.command);
     if (change != nullptr && change->node == dir.member &&
         change->type == raft::ConfChangeType::kRemoveNode) {
       break;
@@ -106,21 +118,27 @@ StatusOr<std::string> CheckEntries(const NodeOptions& options,
   Cluster cluster(dir->snapshot_membership, dir->snapshot_conf_state,
                   options.max_learners);
   cluster.SetStored(dir->stored_conf_state);
-  std::vector<Command> undecided;  // up to the first membership change
+  // The entries up to the first membership change, and those of them that may
+  // change the cluster.
+  uint64_t undecided = 0;
+  std::vector<Command> for_cluster;
   bool undecided_change = false;
-  Command command;
+  Outline outline;
   for (const raft::Entry& entry : log.entries) {
     if (entry.index <= dir->snapshot_index) continue;
     if (entry.index == dir->applied + 1) cluster.SetStored(std::nullopt);
-    RETURN_IF_ERROR(DecodeCommand(entry, &command));
-    if (!IsStored(entry, command, dir->applied)) {
-      RETURN_IF_ERROR(CheckCommand(command, entry.index));
+    RETURN_IF_ERROR(DecodeOutline(entry, &outline));
+    if (!IsStored(entry, outline.command, dir->applied)) {
+      RETURN_IF_ERROR(CheckCommand(outline.command, entry.index));
     }
     if (entry.index <= decided) {
-      RETURN_IF_ERROR(cluster.Apply(command, /*store=*/nullptr));
+      RETURN_IF_ERROR(cluster.Apply(outline.command, /*store=*/nullptr));
     } else {
       undecided_change |= entry.type != raft::EntryType::kNormal;
-      if (!undecided_change) undecided.push_back(std::move(command));
+      if (undecided_change) continue;
+      ++undecided;
+      if (!ChangesOnlyDatabase(outline.command))
+        for_cluster.push_back(std::move(outline.command));
     }
   }
   const snapshot::Membership members = cluster.membership();
@@ -130,13 +148,13 @@ StatusOr<std::string> CheckEntries(const NodeOptions& options,
     // A sole member has committed everything in its log.
     ASSIGN_OR_RETURN(
         *departure,
-        PlanDeparture(options, cluster, decided + (one ? undecided.size() : 0),
+        PlanDeparture(options, cluster, decided + (one ? undecided : 0),
                       std::max(log.hard_state.term, dir->snapshot_term), dir));
   } else {
     RETURN_IF_ERROR(CheckMembers(world, cluster, undecided_change, dir));
   }
   if (dir->alone && one) {
-    for (const Command& command : undecided) {
+    for (const Command& command : for_cluster) {
       RETURN_IF_ERROR(cluster.Apply(command, /*store=*/nullptr));
     }
   }
@@ -171,28 +189,16 @@ StatusOr<Level> RestoredLevel(const std::string& backup,
   return *options.level;
 }
 
-bool ChangesOnlyDatabase(const Command& command) {
-  const auto* request =
-      std::get_if<etcdserverpb::InternalRaftRequest>(&command);
-  if (request == nullptr)
-    return std::holds_alternative<std::monostate>(command);
-  return request->has_put() || request->has_delete_range() ||
-         request->has_txn() || request->has_range() ||
-         request->has_compaction() || request->has_lease_grant() ||
-         request->has_lease_revoke() || request->has_lease_checkpoint() ||
-         request->has_alarm() || request->has_authenticate();
-}
-
 }  // namespace
 
 EntryFilter StartFilter(const NodeOptions& options) {
   // For followers that are slightly behind. The others get a snapshot.
   constexpr uint64_t kRecentBytes = 8 << 20;
   const auto needed = [](const raft::Entry& entry) {
-    Command command;
+    Outline outline;
     // CheckLog reports an entry that cannot be decoded.
-    return !DecodeCommand(entry, &command).ok() ||
-           !ChangesOnlyDatabase(command);
+    return !DecodeOutline(entry, &outline).ok() ||
+           !ChangesOnlyDatabase(outline.command);
   };
   return {.needed = needed,
           .recent_bytes = std::min(kRecentBytes, options.max_log_bytes)};

@@ -84,13 +84,13 @@ class LogSummarizer {
     summary_.last = {entry.term, entry.index};
     if (const auto mark = DecodeMark(entry.data))
       summary_.lineage = mark->lineage;
-    const auto* change = DecodeCommand(entry, &command_).ok()
-                             ? std::get_if<raft::ConfChange>(&command_)
+    const auto* change = DecodeOutline(entry, &outline_).ok()
+                             ? std::get_if<raft::ConfChange>(&outline_.command)
                              : nullptr;
     if (change != nullptr &&
         change->type == raft::ConfChangeType::kRemoveNode) {
       undecided_.push_back({summary_.last, change->node});
-    } else if (MayBeWrite(command_)) {
+    } else if (MayBeWrite(outline_.command)) {
       undecided_.push_back({summary_.last});
     }
     Commit(summary_.commit);
@@ -125,7 +125,7 @@ class LogSummarizer {
 
   LogSummary summary_;
   std::deque<Change> undecided_;  // after summary_.commit
-  Command command_;
+  Outline outline_;
 };
 
 }  // namespace

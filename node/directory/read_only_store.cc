@@ -177,16 +177,16 @@ StatusOr<std::string> KeepCommitted(const Members& members, wal::LiveLog* log) {
   if (log->entries.empty()) return members.membership.cluster_version;
   ASSIGN_OR_RETURN(const LogOwner owner, DecodeLogOwner(log->metadata));
   Cluster cluster(members.membership, members.conf_state);
-  Command command;
+  Outline outline;
   size_t kept = 0;
   for (const raft::Entry& entry : log->entries) {
     if (entry.index > log->commit && (entry.type != raft::EntryType::kNormal ||
                                       !cluster.IsAlone(owner.member))) {
       break;
     }
-    RETURN_IF_ERROR(DecodeCommand(entry, &command));
-    RETURN_IF_ERROR(CheckCommand(command, entry.index));
-    RETURN_IF_ERROR(cluster.Apply(command, /*store=*/nullptr));
+    RETURN_IF_ERROR(DecodeOutline(entry, &outline));
+    RETURN_IF_ERROR(CheckCommand(outline.command, entry.index));
+    RETURN_IF_ERROR(cluster.Apply(outline.command, /*store=*/nullptr));
     ++kept;
   }
   log->entries.resize(kept);

@@ -117,6 +117,11 @@ Status Alarms::Refusal(const InternalRaftRequest& request,
              : errors::NoSpace();
 }
 
+Status Alarms::Refusal(const PlainWrite& write) const {
+  if (corrupt_) return errors::Corrupt();
+  return no_space_ && write.puts() > 0 ? errors::NoSpace() : Status::Ok();
+}
+
 Status Alarms::RefusalBeforeProposing(const InternalRaftRequest& request,
                                       const Cluster& cluster) const {
   return no_space_ && HasOnlyNestedPuts(request) ? Refusal(request, cluster)

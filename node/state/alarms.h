@@ -12,6 +12,7 @@
 #include "node/proto/raft_internal.pb.h"
 #include "node/state/apply_result.h"
 #include "node/state/cluster.h"
+#include "node/state/plain_write.h"
 
 namespace strata::node {
 
@@ -46,6 +47,8 @@ class Alarms {
   Status RefusalBeforeProposing(
       const etcdserverpb::InternalRaftRequest& request,
       const Cluster& cluster) const;
+  // As Refusal, for the request that `write` encodes.
+  Status Refusal(const PlainWrite& write) const;
   // If false, Refusal is OK for every request.
   bool MayRefuse() const { return no_space_ || corrupt_; }
 

@@ -64,25 +64,68 @@ StatusOr<ApplyResult> Applier::Apply(
   return result;
 }
 
+StatusOr<ApplyResult> Applier::Apply(const raft::Entry& entry,
+                                     const Outline& outline, Waiter waiter) {
+  const etcdserverpb::InternalRaftRequest& request = *outline.request();
+  if (!outline.batch) return Apply(request, entry.index, entry.term, waiter);
+  if (waiter == Waiter::kClient ||
+      (hook_ != nullptr && hook_->WantsResult(request))) {
+    Outline whole;
+    if (Status decoded = DecodeCommand(entry, &whole.command); !decoded.ok())
+      return damage_ = std::move(decoded);
+    return Apply(*whole.request(), entry.index, entry.term, Waiter::kClient);
+  }
+  store_->SetStamp(StampOf(request));
+  const auto written = AdmitBatch(request.header(), *outline.batch);
+  if (IsDamage(written.status())) damage_ = written.status();
+  if (hook_ != nullptr && damage_.ok())
+    hook_->OnWritten(entry, request.id(), written);
+  store_->EndEntry(entry.index, entry.term);
+  RETURN_IF_ERROR(written.status());
+  TxnResult result;
+  result.succeeded = true;
+  result.revision = written->revision;
+  return ApplyResult(std::move(result));
+}
+
 StatusOr<ApplyResult> Applier::Admit(
     const etcdserverpb::InternalRaftRequest& request, LogIndex index,
     Waiter waiter) {
-  if (const uint64_t count = request.header().strata_deadline_count()) {
-    store_->deadlines()->RaiseCount(count);
-  }
+  RaiseDeadlineCount(request.header());
   RETURN_IF_ERROR(alarms_->Refusal(request, *cluster_));
-  if (auth_->enabled()) RETURN_IF_ERROR(CheckCaller(request));
+  if (auth_->enabled()) {
+    RETURN_IF_ERROR(
+        AccessOf(request.header()).Check(request, store_->leases()));
+  }
   StatusOr<ApplyResult> result = Dispatch(request, index, waiter);
   if (IsDamage(result.status())) damage_ = result.status();
   return result;
 }
 
-Status Applier::CheckCaller(
-    const etcdserverpb::InternalRaftRequest& request) const {
-  const Access access =
-      auth_->AccessOf({.user = request.header().username(),
-                       .revision = request.header().auth_revision()});
-  return access.Check(request, store_->leases());
+StatusOr<PlainWrite::Result> Applier::AdmitBatch(
+    const etcdserverpb::RequestHeader& header, const PlainWrite& batch) {
+  RaiseDeadlineCount(header);
+  RETURN_IF_ERROR(alarms_->Refusal(batch));
+  if (auth_->enabled()) {
+    const Access access = AccessOf(header);
+    engine::PlainOp op;
+    for (std::string_view ops = batch.ops(); engine::ConsumeOp(&ops, &op);) {
+      RETURN_IF_ERROR(access.CheckWrite(op.range()));
+      RETURN_IF_ERROR(access.CheckLeaseWrite(store_->leases(), op.lease));
+    }
+  }
+  return WriteTo(store_, batch);
+}
+
+void Applier::RaiseDeadlineCount(const etcdserverpb::RequestHeader& header) {
+  if (const uint64_t count = header.strata_deadline_count()) {
+    store_->deadlines()->RaiseCount(count);
+  }
+}
+
+Access Applier::AccessOf(const etcdserverpb::RequestHeader& header) const {
+  return auth_->AccessOf(
+      {.user = header.username(), .revision = header.auth_revision()});
 }
 
 StatusOr<ApplyResult> Applier::Dispatch(
@@ -208,12 +251,15 @@ StatusOr<ApplyResult> Applier::CheckpointLeases(
 }
 
 Status Applier::Replay(const raft::Entry& entry) {
-  Command command;
-  RETURN_IF_ERROR(DecodeCommand(entry, &command));
-  if (const auto* request =
-          std::get_if<etcdserverpb::InternalRaftRequest>(&command)) {
+  Outline outline;
+  RETURN_IF_ERROR(DecodeOutline(entry, &outline));
+  // A request refused the first time is refused again; only damage is fatal.
+  if (outline.batch) {
+    Apply(entry, outline, Waiter::kNone).status().IgnoreError();
+    return damage_;
+  }
+  if (const auto* request = outline.request()) {
     store_->SetStamp(StampOf(*request));
-    // A request refused the first time is refused again; only damage is fatal.
     const bool wanted = hook_ != nullptr && hook_->WantsResult(*request);
     StatusOr<ApplyResult> result =
         Admit(*request, entry.index, wanted ? Waiter::kClient : Waiter::kNone);
@@ -222,7 +268,7 @@ Status Applier::Replay(const raft::Entry& entry) {
       hook_->OnApplied(*request, entry.index, entry.term, &result);
     }
   } else {
-    RETURN_IF_ERROR(cluster_->Apply(command, store_));
+    RETURN_IF_ERROR(cluster_->Apply(outline.command, store_));
   }
   store_->EndEntry(entry.index, entry.term);
   return Status::Ok();

@@ -10,6 +10,7 @@
 #include "node/state/apply_hook.h"
 #include "node/state/apply_result.h"
 #include "node/state/cluster.h"
+#include "node/state/command.h"
 #include "node/state/lessor.h"
 #include "node/state/plain_write.h"
 #include "node/stats/node_stats.h"
@@ -60,6 +61,11 @@ class Applier {
   StatusOr<ApplyResult> Apply(const etcdserverpb::InternalRaftRequest& request,
                               LogIndex index, Term term, Waiter waiter);
 
+  // The same for an entry of the log. A batch that nobody waits for has no
+  // responses in its result. REQUIRES: outline.request() is not null
+  StatusOr<ApplyResult> Apply(const raft::Entry& entry, const Outline& outline,
+                              Waiter waiter);
+
   // Whether no alarm, permission or damage could refuse a write now.
   bool AdmitsAll() const {
     return !alarms_->MayRefuse() && !auth_->enabled() && damage_.ok();
@@ -89,7 +95,10 @@ class Applier {
   // Applies the request unless an alarm or auth forbids it; all members agree.
   StatusOr<ApplyResult> Admit(const etcdserverpb::InternalRaftRequest& request,
                               LogIndex index, Waiter waiter);
-  Status CheckCaller(const etcdserverpb::InternalRaftRequest& request) const;
+  StatusOr<PlainWrite::Result> AdmitBatch(
+      const etcdserverpb::RequestHeader& header, const PlainWrite& batch);
+  void RaiseDeadlineCount(const etcdserverpb::RequestHeader& header);
+  Access AccessOf(const etcdserverpb::RequestHeader& header) const;
   StatusOr<ApplyResult> Dispatch(
       const etcdserverpb::InternalRaftRequest& request, LogIndex index,
       Waiter waiter);

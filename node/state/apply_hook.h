@@ -20,7 +20,8 @@ class ApplyHook {
  public:
   virtual ~ApplyHook() = default;
 
-  // Whether the result of a replayed request needs its key-values.
+  // Whether the result of a replayed request needs its key-values. A large
+  // batch is given without its operations.
   virtual bool WantsResult(
       const etcdserverpb::InternalRaftRequest& request) const = 0;
   // Precedes OnApplied for a lease's revocation, with the keys that it deletes.
@@ -31,7 +32,8 @@ class ApplyHook {
                          LogIndex index, Term term,
                          StatusOr<ApplyResult>* result) = 0;
   // In place of OnApplied, for an entry of Node::WriteNow, once the log has
-  // been synced as far as it will be. `call` is that of the PlainWrite.
+  // been synced as far as it will be. `call` is that of the PlainWrite. Also
+  // for the replay of a large batch (Outline::batch), unless WantsResult.
   virtual void OnWritten(const raft::Entry& /*entry*/, uint64_t /*call*/,
                          const StatusOr<PlainWrite::Result>& /*result*/) {}
   // No key has a deadline before `next`, until the next call. Unlike the calls

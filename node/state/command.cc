@@ -150,6 +150,49 @@ bool ParseRequest(const std::string& bytes, InternalRaftRequest* request) {
   return true;
 }
 
+// If the only kind in `bytes` is a transaction, returns the request without the
+// operations at the front of that transaction, and sets `*ops` to them.
+std::optional<std::string> WithoutOps(std::string_view bytes,
+                                      std::string_view* ops) {
+  if (!HasOneKind(bytes)) return std::nullopt;
+  std::string out;
+  wire::Reader reader(bytes);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.type == wire::Type::kVarint && !IsKind(field.number)) {
+      wire::AppendUint(&out, field.number, field.varint);
+      continue;
+    }
+    if (field.type != wire::Type::kBytes) return std::nullopt;
+    std::string_view rest = field.bytes;
+    if (IsKind(field.number)) {
+      if (field.number != InternalRaftRequest::kTxnFieldNumber)
+        return std::nullopt;
+      for (engine::PlainOp op; engine::ConsumeOp(&rest, &op);) {
+      }
+      if (rest.size() >= PlainWrite::kLargeBatchBytes) return std::nullopt;
+      *ops = field.bytes.substr(0, field.bytes.size() - rest.size());
+    }
+    wire::AppendBytes(&out, field.number, rest);
+  }
+  return out;
+}
+
+// Returns Outline::batch. Without one, `*command` is left unspecified.
+std::optional<PlainWrite> DecodeBatch(std::string_view bytes,
+                                      Command* command) {
+  std::string_view ops;
+  const std::optional<std::string> rest = WithoutOps(bytes, &ops);
+  if (!rest.has_value()) return std::nullopt;
+  const PlainWrite batch = PlainWrite::Batch(ops);
+  if (!batch.stays_encoded()) return std::nullopt;
+  auto* const request = &command->emplace<InternalRaftRequest>();
+  if (!ParseRequest(*rest, request)) return std::nullopt;
+  const etcdserverpb::TxnRequest& txn = request->txn();
+  if (txn.compare_size() + txn.success_size() + txn.failure_size() > 0)
+    return std::nullopt;
+  return batch;
+}
+
 bool IsKnown(const InternalRaftRequest& request) {
   return request.has_v2() || request.has_range() || request.has_put() ||
          request.has_delete_range() || request.has_txn() ||
@@ -254,6 +297,16 @@ Status DecodeCommand(const raft::Entry& entry, Command* command) {
   if (request->mutable_v2()->ParseFromString(entry.data)) return Status::Ok();
   return DataLossError(Format("{} of {} bytes is not a request",
                               EntryName(entry.index), entry.data.size()));
+}
+
+Status DecodeOutline(const raft::Entry& entry, Outline* outline) {
+  outline->batch.reset();
+  if (entry.data.size() >= PlainWrite::kLargeBatchBytes &&
+      entry.type == raft::EntryType::kNormal) {
+    outline->batch = DecodeBatch(entry.data, &outline->command);
+  }
+  return outline->batch ? Status::Ok()
+                        : DecodeCommand(entry, &outline->command);
 }
 
 Status CheckCommand(const Command& command, LogIndex index) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -7,6 +8,7 @@
 
 #include "base/status.h"
 #include "node/proto/raft_internal.pb.h"
+#include "node/state/plain_write.h"
 #include "raft/types.h"
 
 namespace strata::node {
@@ -21,6 +23,24 @@ using Command = std::variant<std::monostate, raft::ConfChange,
 StatusOr<Command> DecodeCommand(const raft::Entry& entry);
 // As above, but overwrites *command, which can be reused for many entries.
 Status DecodeCommand(const raft::Entry& entry, Command* command);
+
+// An entry that is decoded in little memory, however many operations it has.
+// Whatever opens or follows a store reads the log in this form.
+struct Outline {
+  // Null unless the command is a request.
+  const etcdserverpb::InternalRaftRequest* request() const {
+    return std::get_if<etcdserverpb::InternalRaftRequest>(&command);
+  }
+
+  // With `batch`, its transaction has only the author, and no operation.
+  Command command;
+  // The operations of a transaction that has no compare and no failure branch,
+  // if they are PlainWrite::stays_encoded. Borrows from the entry.
+  std::optional<PlainWrite> batch;
+};
+// Fails as DecodeCommand does, and overwrites *outline.
+Status DecodeOutline(const raft::Entry& entry, Outline* outline);
+Status DecodeOutline(raft::Entry&& entry, Outline* outline) = delete;
 
 // The message that an entry stores for `request`. A v2 request is logged bare,
 // as etcd 3.4 and 3.5 do.

@@ -1,5 +1,7 @@
 #include "node/state/plain_write.h"
 
+#include <utility>
+
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/wire.h"
@@ -84,6 +86,8 @@ void PlainWrite::Count(const engine::PlainOp& op) {
     return;
   }
   ++puts_;
+  if (op.ignore_lease && std::cmp_less(puts_, operations_))
+    keeps_lease_after_delete_ = true;
   quota_cost_ += kPutOverhead + op.key.size() + op.value.size();
 }
 

@@ -33,6 +33,9 @@ class PlainWrite {
     Revision before = {};     // of the store; not 0
   };
 
+  // A shorter batch takes little memory as a message.
+  static constexpr uint64_t kLargeBatchBytes = 16 << 10;
+
   explicit PlainWrite(const PutRequest& put, std::string_view by = {});
   explicit PlainWrite(const DeleteRangeRequest& erase,
                       std::string_view by = {});
@@ -45,6 +48,14 @@ class PlainWrite {
   // True only for a request that validate.h accepts, given enough operations.
   // Otherwise the request must be validated and proposed as a message.
   bool is_plain() const { return is_plain_; }
+
+  // Whether readers of the log apply it without a message too (Outline). A
+  // put that keeps its lease needs its key, and only Store::Txn finds in time
+  // that an earlier operation deletes it.
+  bool stays_encoded() const {
+    return is_plain_ && ops_.size() >= kLargeBatchBytes &&
+           !keeps_lease_after_delete_;
+  }
 
   bool is_batch() const { return is_batch_; }
   const engine::PlainOp& op() const { return op_; }  // unless it is a batch
@@ -73,6 +84,7 @@ class PlainWrite {
   bool is_batch_ = false;
   bool is_plain_ = true;
   bool deletes_ranges_ = false;
+  bool keeps_lease_after_delete_ = false;
   uint64_t call_ = 0;
   uint64_t body_bytes_ = 0;  // of the encoded put, delete or transaction
   uint64_t operations_ = 0;

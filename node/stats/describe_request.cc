@@ -61,6 +61,14 @@ std::string Describe(const etcdserverpb::TxnRequest& txn) {
                 DescribeOps("failure", txn.failure()));
 }
 
+std::string Describe(const etcdserverpb::RequestHeader& header) {
+  std::string text = Format("header:<ID:{} ", header.id());
+  if (!header.username().empty()) {
+    text += KeyField("username", header.username());
+  }
+  return text + "> ";
+}
+
 // "auth_user_add", for a request about users and roles.
 std::string_view AuthKind(const etcdserverpb::InternalRaftRequest& request) {
   std::vector<const google::protobuf::FieldDescriptor*> fields;
@@ -89,12 +97,14 @@ std::string DescribeRange(const etcdserverpb::RangeRequest& request) {
   return text;
 }
 
+std::string DescribeBatch(const etcdserverpb::InternalRaftRequest& request,
+                          uint64_t operations) {
+  return Format("{}txn:<compares:0 success:<{} operations > failure:<> >",
+                Describe(request.header()), operations);
+}
+
 std::string DescribeRequest(const etcdserverpb::InternalRaftRequest& request) {
-  std::string text = Format("header:<ID:{} ", request.header().id());
-  if (!request.header().username().empty()) {
-    text += KeyField("username", request.header().username());
-  }
-  text += "> ";
+  std::string text = Describe(request.header());
   if (request.has_put()) {
     text += Describe(request.put());
   } else if (request.has_delete_range()) {

@@ -112,7 +112,7 @@ StatusOr<bool> PurgeFinder::Scan(const TimelineInfo& timeline,
   if (scanned <= from.index) return true;
   Cursor cursor(source_.archive,
                 {.timeline = timeline.id(), .after = from, .until = scanned});
-  node::Command command;
+  node::Outline outline;
   while (cursor.position().index < scanned) {
     RETURN_IF_ERROR(source_.options->Report(
         {"searching for purges", cursor.position().index - from.index,
@@ -123,9 +123,8 @@ StatusOr<bool> PurgeFinder::Scan(const TimelineInfo& timeline,
     if (segment->entries.empty()) return false;
     for (const ArchivedEntry& archived : segment->entries) {
       // An entry that cannot be decoded has changed nothing.
-      if (!node::DecodeCommand(archived.entry, &command).ok()) continue;
-      const auto* const request =
-          std::get_if<etcdserverpb::InternalRaftRequest>(&command);
+      if (!node::DecodeOutline(archived.entry, &outline).ok()) continue;
+      const auto* const request = outline.request();
       if (request == nullptr) continue;
       has_seen_auth_ |= request->has_auth_enable();
       std::optional<ArchivedPurge> purge = PurgeIn(archived, *request);

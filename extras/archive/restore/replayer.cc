@@ -94,7 +94,7 @@ Replayer::Replayer(const Archive& archive, const Manifest& manifest,
       options_(options),
       position_(manifest.name.position),
       term_(manifest.term),
-      commands_(engine::Store::kPrefetchKeys),
+      outlines_(engine::Store::kPrefetchKeys),
       flusher_(NewThreadedLoop("flusher")) {}
 
 // The flusher's callbacks use the store and the machine.
@@ -178,7 +178,7 @@ Status Replayer::Apply(std::span<const ArchivedEntry> entries,
                        std::optional<Revision> until) {
   while (!entries.empty()) {
     const auto group =
-        entries.first(std::min(entries.size(), commands_.size()));
+        entries.first(std::min(entries.size(), outlines_.size()));
     RETURN_IF_ERROR(ApplyGroup(group, until));
     if (position_.index != group.back().entry.index) break;
     RETURN_IF_ERROR(WaitForFlusher(kMaxCompactions));
@@ -195,12 +195,12 @@ Status Replayer::ApplyGroup(std::span<const ArchivedEntry> entries,
   size_t valid = 0;
   for (; valid < entries.size(); ++valid) {
     const raft::Entry& entry = entries[valid].entry;
-    node::Command* const command = &commands_[valid];
-    invalid = node::DecodeCommand(entry, command);
-    if (invalid.ok()) invalid = node::CheckCommand(*command, entry.index);
+    node::Outline& outline = outlines_[valid];
+    invalid = node::DecodeOutline(entry, &outline);
+    if (invalid.ok())
+      invalid = node::CheckCommand(outline.command, entry.index);
     if (!invalid.ok()) break;
-    if (const auto* request =
-            std::get_if<etcdserverpb::InternalRaftRequest>(command)) {
+    if (const auto* request = outline.request()) {
       node::AddWrittenKeys(*request, &keys);
     }
   }
@@ -208,18 +208,17 @@ Status Replayer::ApplyGroup(std::span<const ArchivedEntry> entries,
   for (size_t i = 0; i < entries.size(); ++i) {
     if (until == position_.revision && until != entries[i].revision) break;
     const Status applied =
-        i < valid ? ApplyOne(entries[i], commands_[i]) : invalid;
+        i < valid ? ApplyOne(entries[i], outlines_[i]) : invalid;
     if (!applied.ok()) return Explain(entries[i].entry.index, applied);
   }
   return Status::Ok();
 }
 
 Status Replayer::ApplyOne(const ArchivedEntry& archived,
-                          const node::Command& command) {
+                          const node::Outline& outline) {
   const raft::Entry& entry = archived.entry;
   CHECK_EQ(entry.index, position_.index + 1);
-  const auto* const request =
-      std::get_if<etcdserverpb::InternalRaftRequest>(&command);
+  const auto* const request = outline.request();
   if (request == nullptr) {
     RETURN_IF_ERROR(machine_->applier.Replay(entry));
   } else if (options_.keep_history &&
@@ -227,8 +226,8 @@ Status Replayer::ApplyOne(const ArchivedEntry& archived,
     store_->EndEntry(entry.index, entry.term);
   } else {
     // A request that was refused the first time is refused again.
-    const auto result = machine_->applier.Apply(
-        *request, entry.index, entry.term, node::Waiter::kNone);
+    const auto result =
+        machine_->applier.Apply(entry, outline, node::Waiter::kNone);
     RETURN_IF_ERROR(machine_->applier.damage());
     if (request->has_compaction() && result.ok()) {
       compactions_.emplace_back(request->compaction().revision());

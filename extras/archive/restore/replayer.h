@@ -69,7 +69,7 @@ class Replayer {
   Status OpenStore(const std::string& directory);
   Status ApplyGroup(std::span<const ArchivedEntry> entries,
                     std::optional<Revision> until);
-  Status ApplyOne(const ArchivedEntry& archived, const node::Command& command);
+  Status ApplyOne(const ArchivedEntry& archived, const node::Outline& outline);
   bool SkipsToKeepHistory(const etcdserverpb::InternalRaftRequest& request,
                           Revision recorded);
   Status WriteWithoutEntry(const TxnRequest& txn);
@@ -89,7 +89,7 @@ class Replayer {
   bool has_purged_ = false;              // so the file may have what was purged
   Revision deferred_compaction_;         // by ReplayOptions::keep_history
   std::deque<Revision> compactions_;     // that may not have finished
-  std::vector<node::Command> commands_;  // reused for each group
+  std::vector<node::Outline> outlines_;  // reused for each group
 
   Mutex mutex_;
   CondVar changed_;

@@ -24,17 +24,16 @@ bool IsUnique(const LocalEntry& entry) {
   if (entry.type == raft::EntryType::kNormal && node::IsMark(entry.data)) {
     return true;
   }
-  const StatusOr<node::Command> command =
-      node::DecodeCommand({.term = entry.term,
-                           .index = entry.position.index,
-                           .type = entry.type,
-                           .data = std::string(entry.data)});
-  if (!command.ok()) return false;
-  if (const auto* change = std::get_if<raft::ConfChange>(&*command)) {
+  const raft::Entry logged = {.term = entry.term,
+                              .index = entry.position.index,
+                              .type = entry.type,
+                              .data = std::string(entry.data)};
+  node::Outline outline;
+  if (!node::DecodeOutline(logged, &outline).ok()) return false;
+  if (const auto* change = std::get_if<raft::ConfChange>(&outline.command)) {
     return change->id != 0;
   }
-  const auto* request =
-      std::get_if<etcdserverpb::InternalRaftRequest>(&*command);
+  const auto* request = outline.request();
   return request != nullptr &&
          (request->header().id() != 0 || request->v2().id() != 0);
 }

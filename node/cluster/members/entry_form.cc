@@ -83,9 +83,9 @@ std::optional<std::string> AsV2(const InternalRaftRequest& typed) {
 }
 
 void ConvertEntry(EntryForm form, raft::Entry* entry) {
-  const StatusOr<Command> command = DecodeCommand(*entry);
-  if (!command.ok()) return;
-  const auto* const request = std::get_if<InternalRaftRequest>(&*command);
+  Outline outline;
+  if (!DecodeOutline(*entry, &outline).ok()) return;
+  const auto* const request = outline.request();
   if (request == nullptr) return;
   std::optional<std::string> data =
       form == EntryForm::kTyped ? AsTyped(request->v2()) : AsV2(*request);

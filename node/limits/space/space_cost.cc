@@ -1,7 +1,5 @@
 #include "node/limits/space/space_cost.h"
 
-#include <variant>
-
 #include "node/state/command.h"
 
 namespace strata::node {
@@ -37,10 +35,11 @@ int64_t SpaceCost(int64_t records, uint64_t encoded_bytes) {
 }
 
 EntryEffect EffectOf(const raft::Entry& entry) {
-  const StatusOr<Command> command = DecodeCommand(entry);
-  if (!command.ok()) return {};
-  const auto* request =
-      std::get_if<etcdserverpb::InternalRaftRequest>(&*command);
+  Outline outline;
+  if (!DecodeOutline(entry, &outline).ok()) return {};
+  if (outline.batch)
+    return {.cost = SpaceCost(outline.batch->puts(), entry.data.size())};
+  const auto* request = outline.request();
   if (request == nullptr) return {};
   return {.cost = SpaceCost(*request, entry.data.size()),
           .compacts = request->has_compaction()};

@@ -38,7 +38,7 @@ Status VerifyLastApplied(Replication* log, const ReadPlan& plan) {
 Status DecodeEntries(const std::vector<Replication::Entry>& read,
                      const ReadPlan& plan, std::vector<ReadEntry>* entries) {
   LogIndex index = plan.index;
-  Command command;
+  Outline outline;
   entries->reserve(read.size());
   for (const Replication::Entry& stored : read) {
     ++index;
@@ -49,8 +49,8 @@ Status DecodeEntries(const std::vector<Replication::Entry>& read,
     if (header.has_request()) entry.data = payload;
     // The state machine would stop the process at an entry it cannot apply.
     if (header.writer != plan.own_writer) {
-      RETURN_IF_ERROR(DecodeCommand(entry, &command));
-      RETURN_IF_ERROR(CheckCommand(command, index));
+      RETURN_IF_ERROR(DecodeOutline(entry, &outline));
+      RETURN_IF_ERROR(CheckCommand(outline.command, index));
     }
     entries->push_back({header, stored.bytes.size(), std::move(entry)});
   }

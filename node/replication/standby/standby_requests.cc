@@ -17,13 +17,14 @@ namespace strata::node {
 namespace {
 
 Status Prepare(const EntrySource::Batch& batch, LogIndex expected,
-               raft::Entry* entry, Command* command) {
+               raft::Entry* entry, Outline* outline) {
   if (entry->index != expected) {
     return InternalError(
         Format("the source returned entry {} instead of entry {}", entry->index,
                expected));
   }
-  RETURN_IF_ERROR(DecodeCommand(*entry, command));
+  RETURN_IF_ERROR(DecodeOutline(*entry, outline));
+  Command* const command = &outline->command;
   RETURN_IF_ERROR(CheckCommand(*command, entry->index));
   auto* const request = std::get_if<etcdserverpb::InternalRaftRequest>(command);
   if (request == nullptr || IsQuery(*request) ||
@@ -53,10 +54,10 @@ bool IsQuery(const etcdserverpb::InternalRaftRequest& request) {
 StatusOr<EntrySource::Batch> ReadApplicable(EntrySource* source,
                                             LogIndex after) {
   ASSIGN_OR_RETURN(EntrySource::Batch batch, source->Read(after));
-  Command command;
+  Outline outline;
   for (size_t i = 0; i < batch.entries.size(); ++i) {
     Status prepared =
-        Prepare(batch, after + 1 + i, &batch.entries[i], &command);
+        Prepare(batch, after + 1 + i, &batch.entries[i], &outline);
     if (prepared.ok()) continue;
     if (i == 0) return prepared;
     batch.entries.resize(i);
