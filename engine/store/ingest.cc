@@ -27,14 +27,11 @@ std::string FirstKeyOf(const SortedPuts& puts) {
   return std::string(puts.prefix).append(put.key);
 }
 
-// Adds what a flush records besides the rows of the key table.
-Status AddEntryRecords(const Ingestion& rows, const AppliedState& state,
-                       const Batch& position, Batch* part) {
+// Adds the times, and records that the side tables cover the new revisions.
+Status AddSeals(const Ingestion& rows, const AppliedState& state,
+                       Batch* part) {
   RETURN_IF_ERROR(
       FlushTimes(*state.keyspace()->CurrentState()->view, rows.times(), part));
-  for (const Batch::Change& record : position.changes()) {
-    part->Put(record.table, record.key, record.value);
-  }
   if (state.deadlines()->count() == 0) return Status::Ok();
   // Otherwise the revisions would seem to be another program's.
   ASSIGN_OR_RETURN(const auto stored,
@@ -191,7 +188,8 @@ StatusOr<Revision> StoreImpl::IngestNow(const SortedPuts& puts,
   const auto next = [&](Batch* part) -> StatusOr<bool> {
     ASSIGN_OR_RETURN(const bool more, rows.AddRows(part));
     if (more) return true;
-    RETURN_IF_ERROR(AddEntryRecords(rows, state_, entry.ToBatch(level_), part));
+    entry.AddRecordsTo(level_, part);
+    RETURN_IF_ERROR(AddSeals(rows, state_, part));
     ASSIGN_OR_RETURN(run, rows.FinishRun());
     return false;
   };
