@@ -4,9 +4,11 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 
 #include "base/check.h"
 #include "base/testing/fake_env.h"
@@ -160,6 +162,35 @@ TEST_F(SortedLoadTest, OthersWriteAndRefreshMeanwhile) {
   CHECK_OK(reader->Refresh());
   EXPECT_EQ(reader->revision(), db->revision());
   EXPECT_EQ(CountSorted(reader.get()), 3 * kLoadPuts);
+}
+
+TEST_F(SortedLoadTest, AReaderTakesNoWriteThatFollowsALoadItLacks) {
+  // Lets the test write after a reader has opened the database.
+  struct PausingEnv : FakeEnv {
+    StatusOr<std::unique_ptr<File>> Open(const std::string& path,
+                                         OpenMode mode) override {
+      if (std::this_thread::get_id() == reader && path.ends_with(".wal") &&
+          before_log != nullptr) {
+        std::exchange(before_log, nullptr)();
+      }
+      return FakeEnv::Open(path, mode);
+    }
+    const std::thread::id reader = std::this_thread::get_id();
+    std::function<void()> before_log;
+  } env;
+  const auto db = Open(&env);
+  CHECK_OK(db->Put("a", "before"));
+  env.before_log = [&] {
+    LoadSorted(db.get());
+    CHECK_OK(db->Put("a", "after"));
+  };
+  const auto reader = Open(&env, /*read_only=*/true);
+  ASSERT_TRUE(env.before_log == nullptr);
+  EXPECT_EQ((*reader->Get("a").value())->value,
+            CountSorted(reader.get()) == kLoadPuts ? "after" : "before");
+  CHECK_OK(reader->Refresh());
+  EXPECT_EQ(reader->revision(), db->revision());
+  EXPECT_EQ(CountSorted(reader.get()), kLoadPuts);
 }
 
 TEST_F(SortedLoadTest, ACrashAtAnyPointLeavesAPrefix) {

@@ -18,7 +18,7 @@ ORDER = """
     node/replication/standby node/replication/seed node/repair node/cluster/members node node/cluster/rejoin
     rpc/x509 rpc/net rpc/http rpc/api rpc/auth rpc/locks rpc/grpc rpc/gateway rpc/peer rpc/members rpc/monitor
     rpc/callers rpc rpc/channel rpc/discovery
-    library/db library/db/txn library/db/guard library/db/undo
+    library/db library/db/txn library/db/guard library/db/load library/db/undo
     plugins/postgres
     extras/archive/store/s3 extras/archive/store extras/archive/format extras/archive/restore extras/archive/writer
     extras/archive/standby extras/readable extras/console extras/kubernetes extras/imports extras/imports/kine
