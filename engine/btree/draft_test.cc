@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <memory>
-#include <new>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -160,9 +160,11 @@ TEST_P(DraftTest, ARefusedWriteLeavesNothing) {
   };
   EXPECT_EQ(backend_->WriteParts(ending_with(empty_key)).code(),
             Code::kInvalidArgument);
-  const auto throws = [](Batch*) -> StatusOr<bool> { throw std::bad_alloc(); };
+  const auto throws = [](Batch* part) -> StatusOr<bool> {
+    return part->changes().at(0).erase;
+  };
   EXPECT_THROW(backend_->WriteParts(ending_with(throws)).IgnoreError(),
-               std::bad_alloc);
+               std::out_of_range);
   env_.SetCapacity(env_.UsedBytes() + (1 << 20));
   EXPECT_EQ(backend_->WriteParts(Appending(kRowsPerPart, 60)).code(),
             Code::kResourceExhausted);
