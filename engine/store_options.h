@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,7 +15,6 @@
 #include "engine/residence.h"
 #include "engine/scrub.h"
 #include "engine/shrink.h"
-#include "engine/store/write_cost.h"
 #include "strata/level.h"
 
 namespace strata::engine {
@@ -64,9 +64,9 @@ struct StoreOptions {
   Duration batch_interval = std::chrono::milliseconds(100);
   uint64_t batch_changes = limits::kMemtableChanges;
   uint64_t batch_bytes = limits::kMemtableBytes;
-  // See engine/store/write_cost.h. Only tests change these.
-  uint64_t eager_deletes_max = kEagerDeletesMax;
-  uint64_t batch_delta_bytes = kBatchDeltaBytes;
+  // For tests, which replace two limits of engine/store/write_cost.h.
+  std::optional<uint64_t> eager_deletes_max = std::nullopt;
+  std::optional<uint64_t> batch_delta_bytes = std::nullopt;
   // Places in the key table that one step of a compaction erases, and the least
   // number of revisions that it works on at a time.
   uint64_t compaction_batch = 500;

@@ -13,6 +13,7 @@
 #include "engine/meta.h"
 #include "engine/read/range.h"
 #include "engine/store/lease_table.h"
+#include "engine/store/write_cost.h"
 
 namespace strata::engine {
 
@@ -21,8 +22,8 @@ AppliedState::AppliedState(Worker* worker, Backend* backend,
                            MemtableFlusher::Callback after_run,
                            std::function<void()> rebuilt, Logger* logger)
     : revoked_keys_(options.revoked_keys),
-      eager_deletes_max_(options.eager_deletes_max),
-      batch_delta_bytes_(options.batch_delta_bytes),
+      eager_deletes_max_(options.eager_deletes_max.value_or(kEagerDeletesMax)),
+      batch_delta_bytes_(options.batch_delta_bytes.value_or(kBatchDeltaBytes)),
       resident_bytes_(options.index_file.resident_bytes),
       flusher_(worker, backend, &keyspace_, options, std::move(after_run),
                logger),

@@ -9,6 +9,7 @@
 #include "base/long_step.h"
 #include "engine/index/layer_merge.h"
 #include "engine/store/shared_task.h"
+#include "engine/store/write_cost.h"
 
 namespace strata::engine {
 namespace {
@@ -156,7 +157,8 @@ Status IndexBuilder::AddRowsAfter(const View& view, Revision revision) {
 }
 
 StatusOr<bool> IndexBuilder::AddRangeDelete(const RestoreBatch& batch) {
-  if (batch.size() <= options_.eager_deletes_max || !batch.IsRangeDelete()) {
+  if (batch.size() <= options_.eager_deletes_max.value_or(kEagerDeletesMax) ||
+      !batch.IsRangeDelete()) {
     return false;
   }
   const std::string_view begin = batch[0].key;
@@ -197,9 +199,14 @@ Status IndexBuilder::AddBatch(const RestoreBatch& batch) {
   ASSIGN_OR_RETURN(const bool added, AddRangeDelete(batch));
   if (!added) RETURN_IF_ERROR(AddRows(batch));
   read_bytes_ += batch.bytes();
-  const bool full =
-      index_->delta().bytes() >= std::min(index_->options().delta_bytes,
-                                          options_.index_file.resident_bytes);
+  uint64_t bytes = index_->delta().bytes();
+  // Range deletes leave frozen deltas, which only a file replaces.
+  for (const auto& layer : to_files_ ? index_->frozen() : LayerSpan()) {
+    if (dynamic_cast<const Delta*>(layer.get()) != nullptr)
+      bytes += layer->bytes();
+  }
+  const bool full = bytes >= std::min(index_->options().delta_bytes,
+                                      options_.index_file.resident_bytes);
   if (full || (in_revision_ && batch.ends_revision())) {
     in_revision_ = !batch.ends_revision();
     return WriteDelta();

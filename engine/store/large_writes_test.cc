@@ -55,8 +55,7 @@ StoreOptions WithIndexFiles(Env* env) {
   return options;
 }
 
-// Ascending puts, and between them deletes of the
-// keys and ranges that are not put.
+// Ascending puts, and between them deletes of other keys and ranges.
 std::string RandomBatch(Random* random) {
   std::string ops;
   const uint64_t begin = random->Below(300);
@@ -153,6 +152,28 @@ TEST(LargeWritesTest, RangeDeletesTakeNoMemoryForEachKey) {
     EXPECT_LT(HeapBytes() - before, 2 << 20);
     EXPECT_EQ(CountKeys(&bed), 0);
   }
+}
+
+// The apply thread finds it, while the key table still has all that is needed.
+TEST(LargeWritesTest, DamageInADeletedRangeRebuildsTheIndex) {
+  constexpr uint64_t kKeys = 50'000;
+  FakeEnv env;
+  {
+    IndexBed bed(&env, WithIndexFiles(&env));
+    WriteEntry(&bed, PutsOf(kKeys));
+    CHECK_OK(bed.store()->Close());
+  }
+  const std::string path = JoinPath("index", env.List("index")->front());
+  const auto file = env.Open(path, OpenMode::kReadWrite).value();
+  CHECK_OK(file->WriteAt(file->Size().value() / 2, "damage"));
+  IndexBed bed(&env, WithIndexFiles(&env));
+  EXPECT_EQ(bed.store()->DeleteRange({.range = {kAll, kAll}})->deleted,
+            int64_t{kKeys});
+  bed.EndEntry();
+  EXPECT_EQ(bed.store()->stats().index_rebuilds, 1u);
+  bed.Work(kSettled);
+  EXPECT_EQ(bed.store()->flushed(), LogIndex(2));
+  EXPECT_EQ(CountKeys(&bed), 0);
 }
 
 TEST(LargeWritesTest, ABatchStaysWithinItsCost) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/format.h"
+#include "base/host/memory_reserve.h"
 #include "engine/watch/hub_impl.h"
 #include "engine/watch/sieve.h"
 
@@ -30,13 +31,18 @@ StatusOr<ChangeList> WatchHubImpl::ReadChanges(ChangeRequest request, bool live,
     });
     return list;
   }
-  const uint64_t fit = std::clamp<uint64_t>(
-      large_events_.Limit() / kBytesPerChange, kSurelyFit, UINT32_MAX);
+  const uint64_t most =
+      std::min<uint64_t>(large_events_.Limit() / kBytesPerChange, UINT32_MAX);
   request.end = revision + 1;
-  request.max_of_revision = static_cast<uint32_t>(fit);
-  list = store_->ReadChanges(request);
-  if (!list.ok() || list->next_sub == 0) return list;
-  list = ChangeList();
+  uint64_t fit = kSurelyFit;
+  for (list = ChangeList(); fit < most; list = ChangeList()) {
+    const uint64_t more = std::min(4 * fit, most);
+    if (!HasMemoryFor(more * kBytesPerChange)) break;
+    fit = more;
+    request.max_of_revision = static_cast<uint32_t>(fit);
+    list = store_->ReadChanges(request);
+    if (!list.ok() || list->next_sub == 0) return list;
+  }
   *sieved = true;
   return ReadWatched(request, live, fit);
 }
