@@ -264,7 +264,8 @@ void MemtableFlusher::ShowIngested(std::shared_ptr<const View> view,
   {
     const MutexLock lock(&mutex_);
     CHECK(!entry_open_ && !active_->dirty() && frozen_.empty());
-    active_ = std::make_shared<Memtable>(active_->sequence(), last + 1, spares_);
+    active_ =
+        std::make_shared<Memtable>(active_->sequence(), last + 1, spares_);
     auto next =
         std::make_shared<ReadState>(ReadState{active_, {}, std::move(view)});
     const WriterLock alone(&keyspace_->lock);

@@ -28,8 +28,7 @@ std::string FirstKeyOf(const SortedPuts& puts) {
 }
 
 // Adds the times, and records that the side tables cover the new revisions.
-Status AddSeals(const Ingestion& rows, const AppliedState& state,
-                       Batch* part) {
+Status AddSeals(const Ingestion& rows, const AppliedState& state, Batch* part) {
   RETURN_IF_ERROR(
       FlushTimes(*state.keyspace()->CurrentState()->view, rows.times(), part));
   if (state.deadlines()->count() == 0) return Status::Ok();

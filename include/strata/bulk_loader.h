@@ -31,10 +31,10 @@ struct BulkLoadOptions {
 // a key wins. Other threads may read and write meanwhile.
 //
 // Keys in ascending order load several times faster. After about 2,000 of them,
-// the loader collects up to 8 MiB of batches. A store from Db::Open then writes
-// them to its files at once, without the log, while other writes wait. A store
-// that needs every record in its log, such as one with an archive, gets the
-// batches one by one.
+// or fewer large ones, the loader collects up to 8 MiB of batches. A store from
+// Db::Open then writes them to its files at once, without the log, while other
+// writes wait. A store that needs every record in its log, such as one with an
+// archive, gets the batches one by one.
 //
 // A load is not atomic. Each batch is one revision, which readers and watchers
 // see as soon as it is written. After an error, a crash or a power loss, the
@@ -78,7 +78,7 @@ class BulkLoader {
   WriteBatch pending_;
   std::unique_ptr<Piece> piece_;  // precedes pending_; may be null
   std::string last_key_;
-  uint64_t ascending_ = 0;  // the last puts that were after the one before
+  uint64_t ascending_ = 0;  // the last puts, since a key was out of order
   uint64_t written_ = 0;
 };
 

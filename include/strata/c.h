@@ -461,8 +461,8 @@ const strata_error* strata_batch_clear(strata_batch* batch);
 const strata_error* strata_write(strata_db* db, strata_batch* batch,
                                  unsigned flags, int64_t* revision);
 
-// --- Bulk loads, as in <strata/bulk_loader.h>: many batches, and one wait for
-// the disk. A load is not atomic. ---
+// --- Bulk loads, as in <strata/bulk_loader.h>: many batches, fastest with
+// sorted keys. A load is not atomic. ---
 
 // The limits of each batch; 0 is the default.
 const strata_error* strata_loader_new(strata_db* db, uint64_t batch_puts,

@@ -21,7 +21,7 @@
 namespace strata::embed {
 namespace {
 
-// With 128 puts in a batch, the first 2,048 of these go through the log.
+// With 128 puts in a batch, the first 2,176 of these go through the log.
 constexpr int64_t kLoadPuts = 50 * 128;
 constexpr KeyRange kLoadKeys = {"k", "l"};
 constexpr char kLoadDatabase[] = "/data/member/snap/db";

@@ -12,8 +12,10 @@
 namespace strata {
 namespace {
 
-// Batches are collected once this many keys have ascended.
+// Batches are collected once this many keys have ascended. A large put counts
+// as several.
 constexpr uint64_t kAscendingPuts = 2048;
+constexpr uint64_t kBytesPerExtraPut = 512, kMostExtraPuts = 31;
 // A piece is written at either size. Other writers wait for that.
 constexpr uint64_t kPieceBytes = 8 << 20;
 constexpr uint64_t kPiecePuts = 256 << 10;
@@ -53,7 +55,8 @@ Status BulkLoader::Put(std::string_view key, std::string_view value) try {
       RETURN_IF_ERROR(Write(&pending_, /*sync=*/false).status());
     }
   }
-  ascending_ = key > last_key_ ? ascending_ + 1 : 0;
+  const uint64_t puts = 1 + std::min(bytes / kBytesPerExtraPut, kMostExtraPuts);
+  ascending_ = key > last_key_ ? ascending_ + puts : 0;
   last_key_ = key;
   pending_.Put(key, value);
   return Status::Ok();
@@ -77,7 +80,9 @@ StatusOr<Revision> BulkLoader::Finish() try {
 
 Status BulkLoader::Collect() {
   const std::string_view ops = api::BatchOps::Of(pending_);
-  if (ascending_ < kAscendingPuts + pending_.size() || ops.size() > kPieceBytes)
+  // At least what the batch has counted, so all of its keys must have ascended.
+  const uint64_t own = pending_.size() + ops.size() / kBytesPerExtraPut;
+  if (ascending_ < kAscendingPuts + own || ops.size() > kPieceBytes)
     return WritePiece();
   if (piece_ == nullptr) piece_ = std::make_unique<Piece>(db_);
   Piece& piece = *piece_;
