@@ -164,7 +164,7 @@ void IndexKeeper::Step() {
     }
   }
   pacer_->End(WritePacer::Task::kMerge);
-  const bool waits = seen_changes_ != settled_changes_ ||
+  const bool waits = seen_changes_ != settled_changes_ || AwaitsRuns() ||
                      Now() < next_freeze_ || burst_.active() || awaits_lent_;
   if (waits && !Paused()) PostStep(std::max(options_.pause, kMinRest));
 }
@@ -403,6 +403,7 @@ Status IndexKeeper::MaybeBegin() {
   }
   const LayerSpan layers = index.frozen;
   const size_t unwritten = CountUnwritten(layers);
+  if (unwritten == 0 && AwaitsRuns()) return Status::Ok();
   const bool settle = jobs_.empty() && unwritten == 0 &&
                       Now() - seen_at_ >= std::max(options_.pause, kMinRest);
   size_t count = std::max(unwritten, Choose(index, settle));

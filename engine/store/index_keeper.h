@@ -171,6 +171,8 @@ class IndexKeeper {
   Status Continue() REQUIRES(kWork);
   Status FinishJobs() REQUIRES(kWork);
   bool TakesRun() const REQUIRES(kWork);
+  // Whether a load is adding runs, so that a merge would soon be repeated.
+  bool AwaitsRuns() const REQUIRES(kWork);
   bool WriteFrozenLayers() REQUIRES(kWork);  // false after an error
   void PaceWriters() REQUIRES(kWork);
   void WriteLastRun(bool merges) REQUIRES(kWork);
@@ -205,6 +207,7 @@ class IndexKeeper {
   std::vector<Job> jobs_ GUARDED_BY(kWork);
   std::optional<Time> posted_for_ GUARDED_BY(kWork);
   Time next_freeze_ GUARDED_BY(kWork) = {};
+  Time runs_until_ GUARDED_BY(kWork) = {};               // see AwaitsRuns
   std::optional<Time> backoff_until_ GUARDED_BY(kWork);  // after an error
   // KeyIndex::changes() when it was last seen to grow, and at the last pause.
   uint64_t seen_changes_ GUARDED_BY(kWork) = 0;

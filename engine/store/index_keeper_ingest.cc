@@ -1,5 +1,6 @@
 // The part of IndexKeeper that takes a run from Store::Ingest.
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "engine/store/index_keeper.h"
@@ -9,8 +10,10 @@ namespace {
 
 // A larger delta is written before the writers have to wait.
 constexpr uint64_t kMostJoinedChanges = 16 << 10;
-// From this many layers on, a load does some steps of merging for each run.
-constexpr size_t kManyIngestedLayers = 14;
+// While runs come at least this often, they are merged only if there are this
+// many layers. The load then does some steps of that for each run.
+constexpr Duration kIngestPause = std::chrono::milliseconds(500);
+constexpr size_t kManyIngestedLayers = 32;
 constexpr int kStepsPerIngestedRun = 128;
 
 }  // namespace
@@ -20,6 +23,10 @@ bool IndexKeeper::TakesRun() const {
          std::ranges::all_of(jobs_, [](const Job& job) {
            return job.purpose == Purpose::kOrdinary;
          });
+}
+
+bool IndexKeeper::AwaitsRuns() const {
+  return Now() < runs_until_ && Look().frozen.size() < kManyIngestedLayers;
 }
 
 bool IndexKeeper::WriteFrozenLayers() {
@@ -82,6 +89,7 @@ std::optional<IndexKeeper::NewRun> IndexKeeper::BeginRun(
 
 void IndexKeeper::EndRun() {
   if (keyspace_->damage->NoteIndexDamage() || Paused()) return;
+  runs_until_ = Now() + kIngestPause;
   NameFiles();
   FilesChanged();
   Wake();

@@ -34,7 +34,7 @@ class Loaded {
                                                    .write_on_close = true}});
   }
   Store* store() { return bed_->store(); }
-  void Work() { bed_->Work(std::chrono::seconds(20)); }
+  void Work(Duration time = std::chrono::seconds(20)) { bed_->Work(time); }
   void End() { store()->EndEntry(store()->applied() + 1, Term(1)); }
   void Put(const PutRequest& put) {
     store()->SetStamp({.micros = kLoadStamp.micros});
@@ -161,12 +161,16 @@ TEST_F(IngestTest, OverwritesKeysWithTheirLeasesAndDeadlines) {
   Reopen();
 }
 
-TEST_F(IngestTest, ManyPiecesLeaveFewFiles) {
+TEST_F(IngestTest, MergesWaitForTheLoadOrForManyRuns) {
   for (int i = 0; i < 60; ++i) {
     ASSERT_TRUE(direct_.Load(true, i * 20, i * 20 + 20));
     usual_.Load(false, i * 20, i * 20 + 20);
-    EXPECT_LE(CountFiles(), 16u);
+    EXPECT_LE(CountFiles(), 33u);
+    direct_.Work(std::chrono::milliseconds(10));
   }
+  EXPECT_GT(CountFiles(), 20u);
+  direct_.Work();
+  EXPECT_LE(CountFiles(), 4u);
   Reopen();
 }
 
