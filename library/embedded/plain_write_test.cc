@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/testing/fake_env.h"
+#include "library/db/batch_ops.h"
 #include "node/entry_clock.h"
 #include "node/state/convert.h"
 #include "node/state/quota.h"
@@ -49,32 +50,48 @@ TEST(PlainWriteTest, EncodesAsProtobufDoes) {
     node::ToProto(erase, message.mutable_delete_range());
     message.mutable_delete_range()->set_strata_by(by);
     ExpectEncodes(PlainWrite(erase, by), &message);
-    TxnRequest batch;
-    if (size > 0) batch.success.emplace_back(put);
-    if (size > 1) batch.success.emplace_back(DeleteRangeRequest{{bytes}});
-    node::ToProto(batch, message.mutable_txn());
+    std::string ops;
+    if (size > 0) engine::AppendOp(&ops, PlainWrite(put).op());
+    if (size > 1) engine::AppendOp(&ops, {.deletes = true, .key = bytes});
+    if (size > 2) {
+      engine::AppendOp(
+          &ops, {.key = "t", .ignore_lease = true, .ttl = Duration(size)});
+    }
+    node::ToProto(api::TxnOf(ops), message.mutable_txn());
     message.mutable_txn()->set_strata_by(by);
-    ExpectEncodes(PlainWrite(batch, /*max_ops=*/2, by), &message);
+    message.set_id(size);
+    PlainWrite batch = PlainWrite::Batch(ops, by);
+    batch.set_call(size);
+    ExpectEncodes(batch, &message);
   }
 }
 
 TEST(PlainWriteTest, LeavesOtherRequestsToTheValidator) {
-  const auto is_plain = [](const auto& second, uint64_t max_ops = 2) {
-    TxnRequest batch;
-    batch.success.emplace_back(PutRequest{.key = "k"});
-    batch.success.emplace_back(second);
-    return PlainWrite(batch, max_ops).is_plain();
+  const auto is_plain = [](const PutRequest& put) {
+    return PlainWrite(put).is_plain();
   };
-  EXPECT_TRUE(is_plain(PutRequest{.key = "a"}));
-  EXPECT_FALSE(is_plain(PutRequest{.key = "a"}, 1));
-  EXPECT_FALSE(is_plain(PutRequest{.key = "k"}));
-  EXPECT_FALSE(is_plain(PutRequest{}));
-  EXPECT_FALSE(is_plain(PutRequest{.key = "a", .prev_kv = true}));
-  EXPECT_FALSE(is_plain(PutRequest{.key = "a", .ignore_value = true}));
-  EXPECT_FALSE(is_plain(PutRequest{.key = "a", .ignore_lease = true}));
-  EXPECT_FALSE(is_plain(DeleteRangeRequest{.range = {"k"}}));
-  EXPECT_FALSE(is_plain(DeleteRangeRequest{.range = {"a", "z"}}));
-  EXPECT_FALSE(is_plain(RangeRequest{.range = {"a"}}));
+  EXPECT_TRUE(is_plain({.key = "a", .ignore_lease = true}));
+  EXPECT_FALSE(is_plain({}));
+  EXPECT_FALSE(is_plain({.key = "a", .prev_kv = true}));
+  EXPECT_FALSE(is_plain({.key = "a", .ignore_value = true}));
+  EXPECT_FALSE(
+      is_plain({.key = "a", .lease = LeaseId(1), .ignore_lease = true}));
+  const auto is_plain_batch = [](const WriteBatch& batch) {
+    return PlainWrite::Batch(api::BatchOps::Of(batch)).is_plain();
+  };
+  EXPECT_TRUE(is_plain_batch(WriteBatch().Put("k", "").DeleteRange("l", "z")));
+  EXPECT_FALSE(is_plain_batch(WriteBatch().Put("k", "").Delete("")));
+  EXPECT_FALSE(is_plain_batch(WriteBatch().Put("k", "", Duration::zero())));
+}
+
+TEST(PlainWriteTest, FindsEveryOverlapOfABatch) {
+  using api::MayOverlap;
+  EXPECT_FALSE(MayOverlap(WriteBatch().DeleteRange("a", "c").Put("c", "")));
+  EXPECT_FALSE(MayOverlap(WriteBatch().Put("c", "").Delete("a").Put("b", "")));
+  EXPECT_TRUE(MayOverlap(WriteBatch().Put("c", "").Delete("a").Delete("c")));
+  EXPECT_TRUE(MayOverlap(WriteBatch().DeleteRange("a", "c").Put("b", "")));
+  EXPECT_TRUE(MayOverlap(WriteBatch().Put("b", "").DeleteRange("a", "c")));
+  EXPECT_TRUE(MayOverlap(WriteBatch().DeletePrefix("").Put("z", "")));
 }
 
 void WriteVariously(Db* db, LeaseId lease, int seed) {
@@ -89,7 +106,7 @@ void WriteVariously(Db* db, LeaseId lease, int seed) {
   }
 }
 
-// Writers that meet are queued, so both paths alternate.
+// Writers that meet are queued, and others are not.
 TEST(PlainWriteTest, ReplayGivesTheSameHistory) {
   FakeEnv env;
   DbOptions options = {.btree = {.initial_mmap_bytes = 1 << 20},

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/random.h"
 #include "base/status.h"
 #include "strata/lock.h"
@@ -120,6 +121,118 @@ TEST_P(TransactionTest, ConflictsExactlyWithChangesOfWhatItRead) {
   EXPECT_EQ(Attempts(first, [&] { Put("c", "0"); }), 2);
   EXPECT_EQ(Attempts(last, [&] { Delete("h"); }), 1);
   EXPECT_EQ(Attempts(last, [&] { Put("k", "0"); }), 2);
+}
+
+TEST_P(TransactionTest, AnIteratorSeesTheWritesBetweenItsMoves) {
+  Random random(2);
+  Contents model;
+  const auto key = [&] {
+    return std::string(1, static_cast<char>('b' + random.Below(12)));
+  };
+  for (int round = 0; round < 20; ++round) {
+    const auto txn = Transaction::Begin(db_).value();
+    Iterator it = txn->NewIterator({.begin = "c", .end = "l"});
+    std::string at;  // empty: it is invalid
+    const auto expect = [&](const std::string& from, bool reverse) {
+      auto next = model.lower_bound(reverse ? std::min<std::string>(from, "l")
+                                            : std::max<std::string>(from, "c"));
+      if (reverse) next = next == model.begin() ? model.end() : std::prev(next);
+      const bool valid =
+          next != model.end() && next->first >= "c" && next->first < "l";
+      at = valid ? next->first : "";
+      ASSERT_EQ(it.status(), Status::Ok());
+      ASSERT_EQ(it.key(), at);
+      ASSERT_EQ(it.value(), valid ? next->second : "");
+    };
+    for (int step = 0; step < 40 && !HasFatalFailure(); ++step) {
+      const std::string a = key(), b = key();
+      const uint64_t dice = random.Below(16);
+      if (dice < 4) {
+        txn->Put(a, model[a] = std::to_string(round * 100 + step));
+      } else if (dice < 6) {
+        txn->Delete(a);
+        model.erase(a);
+      } else if (dice == 6) {
+        txn->DeleteWithin({.begin = a, .end = b});
+        if (a < b) model.erase(model.lower_bound(a), model.lower_bound(b));
+      } else if (dice == 7 || at.empty()) {
+        step % 2 == 0 ? it.Seek(a) : it.SeekForPrev(a);
+        expect(step % 2 == 0 ? a : a + '\0', step % 2 != 0);
+      } else {
+        round % 2 == (dice == 8 ? 1 : 0) ? it.Next() : it.Prev();
+        const bool reverse = round % 2 != (dice == 8 ? 1 : 0);
+        expect(reverse ? at : at + '\0', reverse);
+      }
+    }
+    ASSERT_EQ(txn->Commit(Duration::max()).value().kind, Kind::kCommitted);
+    ASSERT_EQ(Stored(), Listed(model, {.range = kAll}));
+    it.SeekToFirst();
+    EXPECT_EQ(it.status().code(), Code::kFailedPrecondition);
+  }
+}
+
+TEST_P(TransactionTest, AnIteratorConflictsOnlyWithWhatItHasPassed) {
+  const auto attempts = [&](bool reverse, const std::function<void()>& rival) {
+    CHECK_OK(db_->DeleteWithin({.begin = "a"}).status());
+    for (const char* key : {"b", "d", "f", "h"}) Put(key, "0");
+    int count = 0;
+    const auto body = [&](Transaction& txn) {
+      Iterator it = txn.NewIterator({.end = "x"});
+      reverse ? it.SeekToLast() : it.SeekToFirst();
+      reverse ? it.Prev() : it.Next();
+      const OutsideTransaction outside;
+      if (count++ == 0) rival();
+      txn.Put("z", "");
+      return it.status();
+    };
+    EXPECT_EQ(Transact(db_, body).status(), Status::Ok());
+    return count;
+  };
+  EXPECT_EQ(attempts(false, [&] { Put("a", ""); }), 2);
+  EXPECT_EQ(attempts(false, [&] { Delete("d"); }), 2);
+  EXPECT_EQ(attempts(false, [&] { Put("e", ""); }), 1);
+  EXPECT_EQ(attempts(true, [&] { Put("g", ""); }), 2);
+  EXPECT_EQ(attempts(true, [&] { Delete("h"); }), 2);
+  EXPECT_EQ(attempts(true, [&] { Delete("d"); }), 1);
+  EXPECT_EQ(attempts(true, [&] { Put("y", ""); }), 1);
+}
+
+TEST_P(TransactionTest, DeleteWithinTakesWhatAnIteratorLists) {
+  const std::string_view zero("\0", 1);
+  for (const IteratorOptions& bounds :
+       std::vector<IteratorOptions>{{.begin = "c"},
+                                    {.end = "c"},
+                                    {.begin = zero, .end = zero},
+                                    {.begin = "d", .end = "c"},
+                                    {.prefix = "c", .begin = "cc"},
+                                    {}}) {
+    for (int way = 0; way < 3; ++way) {
+      Contents rest;
+      for (const char* key : {"b", "c", "cc", "d"}) Put(key, rest[key] = "0");
+      for (const KeyValue& kv : db_->NewIterator(bounds))
+        rest.erase(std::string(kv.key));
+      const auto body = [&](Transaction& txn) {
+        txn.DeleteWithin(bounds);
+        return Status::Ok();
+      };
+      ASSERT_EQ(way == 0 ? db_->DeleteWithin(bounds).status()
+                : way == 1
+                    ? db_->Write(WriteBatch().DeleteWithin(bounds)).status()
+                    : Transact(db_, body).status(),
+                Status::Ok());
+      EXPECT_EQ(Stored(), Listed(rest, {.range = kAll}));
+    }
+  }
+}
+
+TEST_P(TransactionTest, IsExclusiveOnlyWhereItCanBe) {
+  const auto add = [](Transaction& txn) {
+    return txn.Increment("n", 1).status();
+  };
+  const bool can = IsLocal() && GetParam() != Access::kWrapped;
+  EXPECT_EQ(Transact(db_, add, {.exclusive = true}).status().code(),
+            can ? Code::kOk : Code::kUnimplemented);
+  EXPECT_EQ(Stored(), can ? "n=1 " : "");
 }
 
 TEST_P(TransactionTest, ReadsOneRevisionAlsoAcrossACompaction) {
