@@ -174,6 +174,12 @@ TEST_F(CommitterTest, AnExclusiveTransactionHoldsBackEveryChangeOfKeys) {
     EXPECT_EQ(
         Transaction::Begin(db_.get(), {.exclusive = true}).status().reason(),
         Reason::kOwnWrite);
+    const auto nested = [&](Transaction&) {
+      return db_->Put("a", "").status();
+    };
+    const auto other = Db::Open("other", Options(&env_)).value();
+    EXPECT_EQ(Transact(other.get(), nested).status().reason(),
+              Reason::kOwnWrite);
     return AddOne(txn);
   };
   const Revision written =

@@ -184,7 +184,7 @@ class NodeDb : public StoreDb<NodeDb>, public api::LocalStore {
   // Whether this thread runs the function of an exclusive transaction.
   bool CallerHoldsWrites() const {
     const uint64_t holder = committer_->holder();
-    return holder != 0 && holder == (api::current_attempt & ~api::kOutsideBit);
+    return holder != 0 && api::AttemptScope::IsInside(holder);
   }
   // Its own change of keys would wait for it for ever.
   Status RefuseOwnHold() const;

@@ -19,13 +19,30 @@ inline constexpr uint64_t kOutsideBit = uint64_t{1} << 63;
 class AttemptScope {
  public:
   explicit AttemptScope(uint64_t attempt)
-      : outer_(std::exchange(current_attempt, attempt)) {}
-  ~AttemptScope() { current_attempt = outer_; }
+      : outer_(std::exchange(current_attempt, attempt)),
+        outer_scope_(std::exchange(innermost_, this)) {}
+  ~AttemptScope() {
+    current_attempt = outer_;
+    innermost_ = outer_scope_;
+  }
   AttemptScope(const AttemptScope&) = delete;
   AttemptScope& operator=(const AttemptScope&) = delete;
 
+  // Whether this thread is in the function of `attempt`, at any depth.
+  static bool IsInside(uint64_t attempt) {
+    uint64_t running = current_attempt;
+    for (const AttemptScope* scope = innermost_;
+         (running & ~kOutsideBit) != attempt; scope = scope->outer_scope_) {
+      if (scope == nullptr) return false;
+      running = scope->outer_;
+    }
+    return true;
+  }
+
  private:
+  static inline thread_local const AttemptScope* innermost_ = nullptr;
   const uint64_t outer_;
+  const AttemptScope* const outer_scope_;
 };
 
 // The open attempts of one Db's transactions. Thread-safe.
