@@ -105,6 +105,7 @@ enum {
   STRATA_TTL = 0x1000,         // put: the key expires after `ttl_ms`
   STRATA_REWRITTEN = 0x2000,   // diff: also keys put again with an equal value
   STRATA_SKIP_GAPS = 0x10000,  // see <strata/c_history.h>
+  STRATA_WITHIN = 0x400000,    // delete: `key` and `end` as in a strata_scan
   STRATA_UNCOUNTED = 0x200000  // range: `count` is not needed, and may be wrong
 };
 
@@ -196,9 +197,9 @@ const strata_error* strata_set_logger(int level, strata_log log, void* context);
 // Returns nonzero to end the wait. It may call the library, but cannot close
 // the store.
 typedef int (*strata_interrupt)(void* context);
-// While a call of this thread waits for the writer of a shared store, it calls
-// `interrupt` at least every 0.1 s. If that ends the wait, the call
-// returns STRATA_CANCELED, and a write may still be applied. NULL removes it.
+// While this thread waits for an exclusive transaction or for a shared store's
+// writer, it calls `interrupt` at least every 0.1 s. If that ends the wait, the
+// error is STRATA_CANCELED, and a write may still be applied. NULL removes it.
 void strata_set_interrupt(strata_interrupt interrupt, void* context);
 
 // --- Opening and closing. `options` is NULL, or a NULL-terminated array of
@@ -373,6 +374,10 @@ typedef struct strata_commit {
 // After `attempts` conflicts (0: 1000), the commit returns STRATA_ABORTED.
 const strata_error* strata_transaction_new(strata_db* db, int attempts,
                                            strata_transaction** txn);
+// Waits for its turn, and never returns STRATA_RETRY. Other changes of keys
+// wait until it is committed or freed, so use strata_set_attempt.
+const strata_error* strata_transaction_new_exclusive(strata_db* db,
+                                                     strata_transaction** txn);
 // A STRATA_RANGE may have a limit and STRATA_DESCENDING, and its result has
 // only records. If it returns STRATA_COMPACTED, commit, which returns
 // STRATA_RETRY. A put or a delete is buffered, and has no result.
@@ -452,7 +457,7 @@ const strata_error* strata_batch_put(strata_batch* batch, strata_bytes key,
 const strata_error* strata_batch_put_ttl(strata_batch* batch, strata_bytes key,
                                          strata_bytes value, int64_t ttl_ms,
                                          int64_t lease);
-// `flags`: STRATA_PREFIX.
+// `flags`: STRATA_PREFIX or STRATA_WITHIN.
 const strata_error* strata_batch_delete(strata_batch* batch, strata_bytes key,
                                         strata_bytes end, unsigned flags);
 const strata_error* strata_batch_clear(strata_batch* batch);
@@ -521,6 +526,10 @@ const strata_error* strata_iterator_new(strata_db* db, const strata_scan* scan,
 const strata_error* strata_view_iterator(strata_view* view,
                                          const strata_scan* scan,
                                          strata_iterator** iterator);
+// Each _next and _prev sees the attempt's writes so far, and fails after it.
+const strata_error* strata_transaction_iterator(strata_transaction* txn,
+                                                const strata_scan* scan,
+                                                strata_iterator** iterator);
 const strata_error* strata_iterator_revision(strata_iterator* iterator,
                                              int64_t* revision);
 // Positions the iterator at the first key >= `key`.

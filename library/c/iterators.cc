@@ -1,6 +1,7 @@
 // The exported functions for views, iterators, past changes and diffs.
 #include <memory>
 #include <new>
+#include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "library/c/results.h"
 #include "library/c/store.h"
 #include "library/c/times.h"
+#include "library/c/transactions.h"
 #include "strata/c_history.h"
 
 namespace strata::c {
@@ -39,17 +41,45 @@ struct KeyCursor : StoreUser {
   using Handle = strata_iterator;
   static constexpr std::string_view kType = "strata_iterator";
 
-  KeyCursor(StorePtr store, Iterator keys, bool skip_gaps)
+  enum class Move { kNone, kStart, kSeek, kSeekForPrev, kNext, kPrev };
+
+  // `of_transaction` is the mutex of the iterator's transaction, or null.
+  KeyCursor(StorePtr store, Iterator keys, bool skip_gaps,
+            const std::shared_ptr<Mutex>& of_transaction)
       : StoreUser(std::move(store)),
         revision(keys.revision()),
         skips_gaps(skip_gaps),
+        moves_late(of_transaction != nullptr),
+        mutex(moves_late ? of_transaction : std::make_shared<Mutex>()),
         iterator(std::move(keys)) {}
+
+  // Makes the move that is due before a read in this direction.
+  void CatchUp(bool reverse) REQUIRES(*mutex) {
+    switch (std::exchange(due, Move::kNone)) {
+      case Move::kNone:
+        return;
+      case Move::kStart:
+        return reverse ? iterator.SeekToLast() : iterator.SeekToFirst();
+      case Move::kSeek:
+        return iterator.Seek(target);
+      case Move::kSeekForPrev:
+        return iterator.SeekForPrev(target);
+      case Move::kNext:
+        return iterator.Next();
+      case Move::kPrev:
+        return iterator.Prev();
+    }
+  }
 
   const Revision revision;
   const bool skips_gaps;
-  Mutex mutex;
-  Iterator iterator GUARDED_BY(mutex);
-  bool positioned GUARDED_BY(mutex) = false;
+  // In a transaction, a seek and the step past a page wait for the next read.
+  // They thus see the writes in between, and read no key that is not returned.
+  const bool moves_late;
+  const std::shared_ptr<Mutex> mutex;
+  Iterator iterator GUARDED_BY(*mutex);
+  Move due GUARDED_BY(*mutex) = Move::kStart;
+  std::string target GUARDED_BY(*mutex);  // of a seek that is due
 };
 
 struct ChangeCursor : StoreUser {
@@ -89,20 +119,21 @@ using KeyCursorPtr = std::shared_ptr<KeyCursor>;
 using ChangeCursorPtr = std::shared_ptr<ChangeCursor>;
 using DiffCursorPtr = std::shared_ptr<DiffCursor>;
 
-// `source` is a Db or a ReadView.
+// `source` is a Db, a ReadView or a Transaction.
 template <typename Source>
-StatusOr<strata_iterator*> NewKeyCursor(StorePtr store, const Source& source,
-                                        const strata_scan* scan) {
+StatusOr<strata_iterator*> NewKeyCursor(
+    StorePtr store, Source& source, const strata_scan* scan,
+    const std::shared_ptr<Mutex>& of_transaction = nullptr) {
   ASSIGN_OR_RETURN(
       const IteratorOptions options,
       ToIteratorOptions(scan, STRATA_KEYS_ONLY | STRATA_SKIP_GAPS));
   Iterator iterator = source.NewIterator(options);
   RETURN_IF_ERROR(iterator.status());
-  // The iterator of a view ignores skip_gaps, so its errors must not advise the
-  // user to set that option.
-  return NewHandle<KeyCursor>(
-      std::move(store), std::move(iterator),
-      options.skip_gaps || std::is_same_v<Source, ReadView>);
+  // Only a store's iterator takes skip_gaps, so the errors of others must not
+  // advise the user to set that option.
+  return NewHandle<KeyCursor>(std::move(store), std::move(iterator),
+                              options.skip_gaps || !std::is_same_v<Source, Db>,
+                              of_transaction);
 }
 
 size_t SizeOf(const KeyValue& kv) { return kv.key.size() + kv.value.size(); }
@@ -132,19 +163,21 @@ Status SuggestSkipGaps(const Status& error, bool skips_gaps) {
       "{}; to read the part that is known, set skip_gaps", error.hint()));
 }
 
-// An error that follows some records is left for the next page.
+// An error that follows some records is left for the next page. With
+// `stays_at_last`, the iterator is left at the last record of a full page.
 template <typename It>
 ResultOr ReadPage(It* iterator, void (It::*advance)(), Revision revision,
-                  size_t limit, bool skips_gaps) {
+                  size_t limit, bool skips_gaps, bool stays_at_last = false) {
   if (limit == 0) return InvalidArgumentError("limit must be at least 1");
   RETURN_IF_ERROR(SuggestSkipGaps(iterator->status(), skips_gaps));
   const auto page = std::make_shared<Result>();
   page->set_revision(revision);
   size_t bytes = 0;
   try {
-    while (iterator->Valid() && page->size() < limit && bytes < kPageBytes) {
+    for (bool full = false; iterator->Valid() && !full;) {
       bytes += sizeof(strata_record) + AddTo(page.get(), **iterator, limit);
-      (iterator->*advance)();
+      full = page->size() >= limit || bytes >= kPageBytes;
+      if (!full || !stays_at_last) (iterator->*advance)();
     }
     return Publish(page);
   } catch (const std::bad_alloc&) {
@@ -157,23 +190,26 @@ ResultOr ReadPage(It* iterator, void (It::*advance)(), Revision revision,
 const strata_error* ReadKeys(strata_iterator* handle, size_t limit,
                              bool reverse, const strata_result** result) {
   return With<KeyCursor>(handle, result, [&](const KeyCursorPtr& cursor) {
-    const MutexLock lock(&cursor->mutex);
-    if (!std::exchange(cursor->positioned, true)) {
-      reverse ? cursor->iterator.SeekToLast() : cursor->iterator.SeekToFirst();
+    using enum KeyCursor::Move;
+    const MutexLock lock(cursor->mutex.get());
+    if (limit > 0) {  // otherwise the call is refused
+      cursor->CatchUp(reverse);
+      if (cursor->moves_late) cursor->due = reverse ? kPrev : kNext;
     }
-    return ReadPage(&cursor->iterator,
-                    reverse ? &Iterator::Prev : &Iterator::Next,
-                    cursor->revision, limit, cursor->skips_gaps);
+    return ReadPage(
+        &cursor->iterator, reverse ? &Iterator::Prev : &Iterator::Next,
+        cursor->revision, limit, cursor->skips_gaps, cursor->moves_late);
   });
 }
 
 const strata_error* SeekKey(strata_iterator* handle, strata_bytes key,
-                            void (Iterator::*seek)(std::string_view)) {
+                            KeyCursor::Move seek) {
   return With<KeyCursor>(handle, [&](const KeyCursorPtr& cursor) -> Status {
     ASSIGN_OR_RETURN(const std::string_view target, ToView(key, "key"));
-    const MutexLock lock(&cursor->mutex);
-    cursor->positioned = true;
-    (cursor->iterator.*seek)(target);
+    const MutexLock lock(cursor->mutex.get());
+    cursor->target = target;
+    cursor->due = seek;
+    if (!cursor->moves_late) cursor->CatchUp(/*reverse=*/false);
     return cursor->iterator.status();
   });
 }
@@ -348,6 +384,16 @@ const strata_error* strata_view_iterator(strata_view* view,
   });
 }
 
+const strata_error* strata_transaction_iterator(strata_transaction* txn,
+                                                const strata_scan* scan,
+                                                strata_iterator** iterator) {
+  using Open = std::shared_ptr<OpenTransaction>;
+  return With<OpenTransaction>(txn, iterator, [&](const Open& open) {
+    const MutexLock lock(open->mutex.get());
+    return NewKeyCursor(open->store(), *open->txn, scan, open->mutex);
+  });
+}
+
 const strata_error* strata_iterator_revision(strata_iterator* iterator,
                                              int64_t* revision) {
   return With<KeyCursor>(iterator, revision, [](const KeyCursorPtr& cursor) {
@@ -357,18 +403,18 @@ const strata_error* strata_iterator_revision(strata_iterator* iterator,
 
 const strata_error* strata_iterator_seek(strata_iterator* iterator,
                                          strata_bytes key) {
-  return SeekKey(iterator, key, &Iterator::Seek);
+  return SeekKey(iterator, key, KeyCursor::Move::kSeek);
 }
 
 const strata_error* strata_iterator_seek_for_prev(strata_iterator* iterator,
                                                   strata_bytes key) {
-  return SeekKey(iterator, key, &Iterator::SeekForPrev);
+  return SeekKey(iterator, key, KeyCursor::Move::kSeekForPrev);
 }
 
 const strata_error* strata_iterator_rewind(strata_iterator* iterator) {
   return With<KeyCursor>(iterator, [](const KeyCursorPtr& cursor) {
-    const MutexLock lock(&cursor->mutex);
-    cursor->positioned = false;
+    const MutexLock lock(cursor->mutex.get());
+    cursor->due = KeyCursor::Move::kStart;
     return Status::Ok();
   });
 }
@@ -513,7 +559,7 @@ const strata_error* strata_diff_gaps(strata_diff* diff,
 const strata_error* strata_iterator_gaps(strata_iterator* iterator,
                                          const strata_gap_list** list) {
   return With<KeyCursor>(iterator, list, [](const KeyCursorPtr& cursor) {
-    const MutexLock lock(&cursor->mutex);
+    const MutexLock lock(cursor->mutex.get());
     return PublishGaps(cursor->iterator.Gaps());
   });
 }

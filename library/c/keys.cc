@@ -270,7 +270,7 @@ const strata_error* strata_batch_put_ttl(strata_batch* batch, strata_bytes key,
 const strata_error* strata_batch_delete(strata_batch* batch, strata_bytes key,
                                         strata_bytes end, unsigned flags) {
   const auto remove = [&](WriteBatch& operations) -> Status {
-    RETURN_IF_ERROR(CheckFlags(flags, STRATA_PREFIX));
+    RETURN_IF_ERROR(CheckFlags(flags, STRATA_PREFIX | STRATA_WITHIN));
     RequestBuilder builder;
     ASSIGN_OR_RETURN(const KeyRange keys, builder.ToKeys(key, end, flags));
     if (keys.single()) {

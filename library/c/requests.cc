@@ -130,6 +130,13 @@ StatusOr<KeyRange> RequestBuilder::ToKeys(strata_bytes key, strata_bytes end,
   KeyRange range;
   ASSIGN_OR_RETURN(range.key, ToView(key, "key"));
   ASSIGN_OR_RETURN(range.end, ToView(end, "end"));
+  if ((flags & STRATA_WITHIN) != 0) {
+    RETURN_IF_ERROR(CheckFlags(flags & STRATA_PREFIX, 0));
+    constexpr std::string_view kZero("\0", 1);
+    if (range.end == kZero) return KeyRange{.key = "\1", .end = "\1"};  // none
+    return KeyRange{.key = range.key.empty() ? kZero : range.key,
+                    .end = range.end.empty() ? kZero : range.end};
+  }
   if ((flags & STRATA_PREFIX) == 0) return range;
   if (!range.end.empty()) {
     return InvalidArgumentError("end must be empty with STRATA_PREFIX");
@@ -150,7 +157,8 @@ StatusOr<Op> RequestBuilder::ToOp(const strata_op& op, int depth) {
     case STRATA_PUT:
       return ToPut(op);
     case STRATA_DELETE: {
-      RETURN_IF_ERROR(CheckFlags(op.flags, STRATA_PREFIX | STRATA_PREVIOUS));
+      RETURN_IF_ERROR(CheckFlags(
+          op.flags, STRATA_PREFIX | STRATA_WITHIN | STRATA_PREVIOUS));
       ASSIGN_OR_RETURN(const KeyRange keys, ToKeys(op.key, op.end, op.flags));
       return Op(DeleteRangeRequest{
           .range = keys, .prev_kv = (op.flags & STRATA_PREVIOUS) != 0});

@@ -36,7 +36,7 @@ StatusOr<GapOptions> ToGapOptions(const strata_scan* scan);
 // call.
 class RequestBuilder {
  public:
-  // Applies STRATA_PREFIX.
+  // Applies STRATA_PREFIX and STRATA_WITHIN.
   StatusOr<KeyRange> ToKeys(strata_bytes key, strata_bytes end, unsigned flags);
   StatusOr<Op> ToOp(const strata_op& op, int depth = 0);
   StatusOr<Compare> ToCompare(const strata_compare& compare);

@@ -1,5 +1,6 @@
 // The exported functions for transactions that read, decide and write.
-#include <atomic>
+#include "library/c/transactions.h"
+
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -20,25 +21,13 @@
 namespace strata::c {
 namespace {
 
-struct OpenTransaction : StoreUser {
-  using Handle = strata_transaction;
-  static constexpr std::string_view kType = "strata_transaction";
-
-  OpenTransaction(StorePtr store, std::unique_ptr<Transaction> begun)
-      : StoreUser(std::move(store)), txn(std::move(begun)) {}
-
-  Mutex mutex;
-  const std::unique_ptr<Transaction> txn PT_GUARDED_BY(mutex);
-  std::atomic<int64_t> written = 0;  // the revision that it has made
-};
-
 // `body` takes a Transaction* and returns a Status.
 template <typename Body>
 const strata_error* WithTransaction(strata_transaction* handle,
                                     const Body& body) {
   return With<OpenTransaction>(
       handle, [&](const std::shared_ptr<OpenTransaction>& open) -> Status {
-        const MutexLock lock(&open->mutex);
+        const MutexLock lock(open->mutex.get());
         return body(open->txn.get());
       });
 }
@@ -76,7 +65,7 @@ Status ExecuteInTransaction(Transaction* txn, const strata_op& op,
         CheckFlags(op.flags & (STRATA_PREVIOUS | STRATA_IGNORE_VALUE), 0));
     txn->Put(*put);
   } else if (const auto* gone = std::get_if<DeleteRangeRequest>(&request)) {
-    RETURN_IF_ERROR(CheckFlags(op.flags, STRATA_PREFIX));
+    RETURN_IF_ERROR(CheckFlags(op.flags, STRATA_PREFIX | STRATA_WITHIN));
     txn->DeleteRange(gone->range);
   } else {
     return InvalidArgumentError("a strata_transaction takes no STRATA_TXN");
@@ -105,19 +94,30 @@ int ToCommitState(Transaction::Outcome::Kind kind) {
   return kind == Kind::kRetry ? STRATA_RETRY : STRATA_WAITING;
 }
 
+const strata_error* BeginTransaction(strata_db* db,
+                                     const TransactionOptions& options,
+                                     strata_transaction** txn) {
+  return With<Store>(
+      db, txn, [&](const StorePtr& store) -> StatusOr<strata_transaction*> {
+        ASSIGN_OR_RETURN(auto begun, Transaction::Begin(store->db(), options));
+        return NewHandle<OpenTransaction>(store, std::move(begun));
+      });
+}
+
 }  // namespace
 
 extern "C" {
 
 const strata_error* strata_transaction_new(strata_db* db, int attempts,
                                            strata_transaction** txn) {
-  return With<Store>(
-      db, txn, [&](const StorePtr& store) -> StatusOr<strata_transaction*> {
-        TransactionOptions options;
-        if (attempts != 0) options.attempts_max = attempts;
-        ASSIGN_OR_RETURN(auto begun, Transaction::Begin(store->db(), options));
-        return NewHandle<OpenTransaction>(store, std::move(begun));
-      });
+  TransactionOptions options;
+  if (attempts != 0) options.attempts_max = attempts;
+  return BeginTransaction(db, options, txn);
+}
+
+const strata_error* strata_transaction_new_exclusive(strata_db* db,
+                                                     strata_transaction** txn) {
+  return BeginTransaction(db, {.exclusive = true}, txn);
 }
 
 const strata_error* strata_transaction_execute(strata_transaction* txn,
@@ -195,7 +195,7 @@ const strata_error* strata_transaction_commit(strata_transaction* txn,
   using Open = std::shared_ptr<OpenTransaction>;
   return With<OpenTransaction>(txn, [&](const Open& open) -> Status {
     if (commit == nullptr) return NullError("the output argument");
-    const MutexLock lock(&open->mutex);
+    const MutexLock lock(open->mutex.get());
     ASSIGN_OR_RETURN(const Transaction::Outcome outcome,
                      open->txn->Commit(ToTimeout(timeout_ms)));
     if (!outcome.unchanged) open->written = outcome.revision.value();

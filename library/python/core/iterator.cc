@@ -33,6 +33,7 @@ struct IteratorObject {
   size_t limit;   // of the next page
   size_t taken;   // records since the last seek
   bool reverse;
+  bool stepwise;     // a page has one record
   bool interrupted;  // _dispatch sets it, and then raises AbortedError
 };
 
@@ -45,7 +46,7 @@ PyObject* LoadPage(PyObject* self, PyObject* /*unused*/) {
   IteratorObject& it = IteratorOf(self);
   const Module& module = *it.handle.module;
   it.SetPage(nullptr);
-  const size_t limit = it.limit;
+  const size_t limit = it.stepwise ? 1 : it.limit;
   it.limit = std::clamp(2 * limit, kFirstPage, kLargestPage);
   const strata_result* page = nullptr;
   if (!Call(module, it.reverse ? module.prev : module.next, it.c_iterator(),
@@ -175,7 +176,7 @@ PyObject* ScanArguments::Dispatch(PyObject* source) const {
 }
 
 PyObject* WrapIterator(PyObject* source, strata_iterator* iterator,
-                       bool reverse) {
+                       bool reverse, bool stepwise) {
   const Module& module = *HandleOf(source).module;
   const Ref type(PyObject_GetAttr(source, module.iterator_type_name));
   Ref self(
@@ -188,7 +189,8 @@ PyObject* WrapIterator(PyObject* source, strata_iterator* iterator,
   IteratorObject& it = IteratorOf(self.get());
   it.handle.module = &module;
   it.handle.c_handle = iterator;
-  it.handle.direct = HandleOf(source).direct;
+  it.handle.direct = HandleOf(source).direct && !stepwise;
+  it.stepwise = stepwise;
   it.free_object = module.free;
   it.limit = kFirstPage;
   it.reverse = reverse;

@@ -29,9 +29,10 @@ struct ScanArguments {
   bool reverse = false;
 };
 
-// Returns a source._iterator_type, which owns `iterator`.
+// Returns a source._iterator_type, which owns `iterator`. A `stepwise` one
+// does not read ahead, and makes each move through _dispatch.
 PyObject* WrapIterator(PyObject* source, strata_iterator* iterator,
-                       bool reverse);
+                       bool reverse, bool stepwise = false);
 
 template <typename CHandle, bool kDispatched>
 PyObject* NewIterator(PyObject* self, PyObject* const* args, Py_ssize_t count,

@@ -154,7 +154,8 @@ PyObject* DbPut(PyObject* self, PyObject* const* args, Py_ssize_t count,
                                put.key.get(), put.value.get(), put.lease, ttl,
                                sync);
   }
-  return RunDirectly(db, [&] { return PutKey(db, put, sync); });
+  SignalScope scope(*db.module);  // it may wait for an exclusive transaction
+  return scope.Finish(PutKey(db, put, sync));
 }
 
 struct BatchObject {

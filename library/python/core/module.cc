@@ -5,6 +5,7 @@
 
 #include "library/python/core/arguments.h"
 #include "library/python/core/handle.h"
+#include "library/python/core/iterator.h"
 #include "library/python/core/records.h"
 #include "library/python/core/signal_scope.h"
 
@@ -44,6 +45,18 @@ PyObject* LoadPairs(PyObject* self, PyObject* args) {
     }
   }
   return Py_NewRef(Py_None);
+}
+
+// stepwise_iterator(source, iterator, reverse): see WrapIterator.
+PyObject* WrapStepwise(PyObject* /*module*/, PyObject* args) {
+  PyObject* source = nullptr;
+  uint64_t address = 0;
+  int reverse = 0;
+  if (PyArg_ParseTuple(args, "OKp", &source, &address, &reverse) == 0) {
+    return nullptr;
+  }
+  return WrapIterator(source, reinterpret_cast<strata_iterator*>(address),
+                      reverse != 0, /*stepwise=*/true);
 }
 
 // Runs on the library's logging thread, without the GIL.
@@ -171,6 +184,7 @@ void FreeModule(void* self) {
 PyMethodDef module_functions[] = {
     {"records", ConvertRecords, METH_VARARGS, nullptr},
     {"load", LoadPairs, METH_VARARGS, nullptr},
+    {"stepwise_iterator", WrapStepwise, METH_VARARGS, nullptr},
     {"set_logger", SetLogger, METH_VARARGS, nullptr},
     {"call_with_signals", CallWithSignals, METH_O, nullptr},
     {"defer", SignalScope::Defer, METH_O, nullptr},

@@ -4,10 +4,10 @@
 
 namespace strata::python {
 
-// Runs Python's signal handlers while the calls in its scope wait for the
-// writer of a shared store. An exception of a handler ends the wait. Unlike
-// passing each call to another thread, it costs a call that does not wait
-// almost nothing.
+// Runs Python's signal handlers while the calls in its scope wait for an
+// exclusive transaction, or for the writer of a shared store. An exception of a
+// handler ends the wait. Unlike passing each call to another thread, it costs a
+// call that does not wait almost nothing.
 class SignalScope {
  public:
   explicit SignalScope(const Module& module);

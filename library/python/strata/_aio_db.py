@@ -15,7 +15,7 @@ from typing import Any, Concatenate, ParamSpec, cast
 from . import _attempts, _db, _lease, _load, _lock, _member, _view, errors
 from ._aio_mapping import Mapping
 from ._aio_opening import Opening
-from ._aio_recipes import Election, Lock, Transaction, acquire, transact
+from ._aio_recipes import Election, Lock, Transaction, acquire, exclusively, transact
 from ._aio_streams import Changes, Diff, Iterator, Poller, Watch
 from ._aio_workers import Threads
 from ._batch import Batch
@@ -282,12 +282,13 @@ class Db(_Reader):
         call = _bind(self._blocking.execute, operation)
         return await (self._threads.reads.run(call) if isinstance(operation, Range) else self._threads.write(call))
 
-    async def transact(self, function: Callable[[Transaction], Awaitable[T]], *, attempts: int = ATTEMPTS) -> T:
+    async def transact(self, function: Callable[[Transaction], Awaitable[T]], *, attempts: int = ATTEMPTS,
+                       exclusive: bool = False) -> T:
         """Like strata.Db.transact, for a coroutine function."""
-        return (await transact(self, function, attempts))[0]
+        return (await transact(self, function, attempts, exclusive=exclusive))[0]
 
     async def commit(self, function: Callable[[Transaction], Awaitable[T]], *,
-                     attempts: int = ATTEMPTS) -> tuple[T, int | None]:
+                     attempts: int = ATTEMPTS, exclusive: bool = False) -> tuple[T, int | None]:
         """Like strata.Db.commit, for a coroutine function."""
         last: Transaction
 
@@ -295,8 +296,12 @@ class Db(_Reader):
             nonlocal last
             return function(last := txn)
 
-        result, _ = await transact(self, attempt, attempts)
+        result, _ = await transact(self, attempt, attempts, exclusive=exclusive)
         return result, last._blocking._revision
+
+    def exclusive(self) -> contextlib.AbstractAsyncContextManager[Transaction]:
+        """Like strata.Db.exclusive, with `async with`. The block must not wait for another task's write."""
+        return exclusively(self)
 
     async def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None | Awaitable[Bytes | None]], *,
                      attempts: int = ATTEMPTS) -> int | None:
@@ -356,6 +361,7 @@ class Db(_Reader):
 
     def lease(self, ttl: Duration, *, id: int = 0) -> Opening[Lease]:
         """Like strata.Db.lease."""
+        self._threads.refuse_if_held("grant a lease")
         return Opening(self._threads.writes.create(
             lambda: Lease(self._blocking.lease(ttl, id=id), self._threads), lambda lease: lease._blocking.revoke()))
 

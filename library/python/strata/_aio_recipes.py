@@ -3,11 +3,13 @@ import asyncio
 import contextlib
 import functools
 import inspect
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncGenerator, Awaitable, Callable
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, SupportsIndex, TypeVar, cast
 
 from . import _attempts, _lock, _transaction, errors
+from ._aio_streams import Iterator, StepwiseIterator
+from ._aio_workers import Job
 from ._blocking import T
 from ._native import Bytes, Self, check, lib, to_bytes
 from ._operations import Compare
@@ -78,6 +80,14 @@ class Transaction:
         return await self._threads.reads.run(functools.partial(
             self._blocking.range, prefix=prefix, begin=begin, end=end, limit=limit, reverse=reverse))
 
+    def iterator(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
+                 reverse: bool = False, keys_only: bool = False) -> Iterator:
+        """Like strata.Transaction.iterator, with `async for`."""
+        return StepwiseIterator(self._threads, self._threads.reads, functools.partial(
+            self._blocking.iterator, prefix=to_bytes(prefix, "prefix"),
+            begin=None if begin is None else to_bytes(begin, "begin"),
+            end=None if end is None else to_bytes(end, "end"), reverse=reverse, keys_only=keys_only))
+
     async def increment(self, key: Bytes, by: int = 1, *, ttl: Duration | None = None) -> int:
         return await self._threads.reads.run(
             functools.partial(self._blocking.increment, to_bytes(key, "key"), by, ttl=ttl))
@@ -101,15 +111,46 @@ class Transaction:
         self._blocking.require(condition)
 
 
-async def transact(db: "Db", function: Callable[[Transaction], Awaitable[T]], attempts: int,
-                   undo: Callable[[T, int], object] | None = None) -> tuple[T, int]:
-    """Like _transaction.transact. `undo` gets both results if the task is canceled, but the commit succeeds."""
-    txn, turn = _transaction.Transaction(db._blocking, attempts), None
-    result: T
+async def _call(function: Callable[[Transaction], Awaitable[T]], txn: Transaction) -> T:
+    called = function(txn)
+    # A function that only writes has nothing to await.
+    result: T = await called if inspect.isawaitable(called) else cast(T, called)
+    return result
 
-    def try_commit() -> Any:
-        txn._end_attempt()
-        return txn._commit()
+
+def _end_turn(begun: Job[_transaction.Transaction]) -> None:
+    if not begun.failed:
+        begun.result().close()
+
+
+@contextlib.asynccontextmanager
+async def exclusively(db: "Db") -> AsyncGenerator[Transaction, None]:
+    threads = db._threads
+    _transaction.refuse_gevent()
+    threads.refuse_if_held("begin another one")
+    await threads.await_turn()
+    with await threads.exclusive_begins.run(lambda: _transaction.Transaction(db._blocking, 1, exclusive=True),
+                                            lambda begun: begun.when_done(_end_turn)) as txn:
+        with threads.holding_task(txn._begin_attempt()):
+            yield Transaction(txn, db)
+        await threads.exclusive_commits.run(functools.partial(_commit_attempt, txn), threads.order_before_writes)
+
+
+def _commit_attempt(txn: _transaction.Transaction) -> Any:
+    txn._end_attempt()
+    return txn._commit()
+
+
+async def transact(db: "Db", function: Callable[[Transaction], Awaitable[T]], attempts: int,
+                   undo: Callable[[T, int], object] | None = None, exclusive: bool = False) -> tuple[T, int]:
+    """Like _transaction.transact. `undo` gets both results if the task is canceled, but the commit succeeds."""
+    result: T
+    if exclusive:
+        async with exclusively(db) as only:
+            result = await _call(function, only)
+        return result, only._blocking._revision or 0
+    txn, turn = _transaction.Transaction(db._blocking, attempts), None
+    try_commit = functools.partial(_commit_attempt, txn)
 
     def undo_commit(done: Any) -> None:
         if undo is not None and done.state == lib.STRATA_COMMITTED:
@@ -123,9 +164,7 @@ async def transact(db: "Db", function: Callable[[Transaction], Awaitable[T]], at
             attempt, outer = txn._begin_attempt(), _attempts.current.get()
             _attempts.current.set(attempt)
             try:
-                called = function(Transaction(txn, db))
-                # A function that only writes has nothing to await.
-                result = await called if inspect.isawaitable(called) else cast(T, called)
+                result = await _call(function, Transaction(txn, db))
             except Exception:
                 if not txn._outdated:
                     raise
@@ -201,6 +240,7 @@ class Election(Lock):
 
 
 async def acquire(db: "Db", kind: type[Held], request: Callable[..., _lock.Lock], timeout: Duration | None) -> Held:
+    db._threads.refuse_if_held("wait for a lock")
     limit, loop, turn = _lock.to_limit(timeout), asyncio.get_running_loop(), None
     lock = await db._threads.writes.create(functools.partial(request, limit), _lock.Lock.close)
     deadline = loop.time() + limit

@@ -152,11 +152,24 @@ class Iterator(_Stream[_iterators.Iterator, Record]):
         while self._reading and not self._reading.done:
             await self._reading.wait()
         self._check_open()
-        source = self._source
-        self._reading = self._workers.submit(lambda: _page(source.seek(target), _core.FIRST_PAGE))
+        self._reading = self._seek(self._source, target)
         self._items.clear()
         self._limit = _core.FIRST_PAGE
         return self
+
+    def _seek(self, source: _iterators.Iterator, key: bytes) -> Job[list[Record | Exception]] | None:
+        return self._workers.submit(lambda: _page(source.seek(key), _core.FIRST_PAGE))
+
+
+class StepwiseIterator(Iterator):
+    """A transaction's iterator. A page that was read ahead would hide later writes."""
+
+    def _reader(self) -> Callable[[], list[Record | Exception]]:
+        source = self._source
+        return lambda: _page(source, 1)
+
+    def _seek(self, source: _iterators.Iterator, key: bytes) -> None:
+        source.seek(key)  # it only notes the key
 
 
 class Changes(_Stream[_iterators.Changes, Change]):

@@ -6,15 +6,19 @@ and its threads take signals.
 import asyncio
 import collections
 import contextlib
+import contextvars
 import os
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any, Generic
 
 from . import _attempts, errors
 from ._blocking import T, start_thread
 
 _UNDO_WAIT_SECONDS = 1
+
+# The attempts of the exclusive transactions in which this task runs, or was created.
+_inside: contextvars.ContextVar[tuple[int, ...]] = contextvars.ContextVar("strata_exclusive", default=())
 
 
 class Job(Generic[T]):
@@ -43,6 +47,12 @@ class Job(Generic[T]):
             self.on_done(self)
         for waiter in self._waiters.copy():
             call_soon(waiter.get_loop(), _resolve, waiter)
+
+    def when_done(self, function: "Callable[[Job[T]], object]") -> None:
+        """Calls the function on the worker, or now, or both."""
+        self.on_done = function
+        if self.done:
+            function(self)
 
     def join(self) -> None:
         """Blocks until the job is done."""
@@ -185,16 +195,38 @@ class Threads:
         self.waits = Workers(2)
         self.maintenance = Workers(2)
         self.closing = Workers(2)
+        # An exclusive transaction must not queue behind the calls that wait for it.
+        self.exclusive_begins = Workers(1)
+        self.exclusive_commits = Workers(1)
+        self._exclusive = 0  # the attempt of the one that is running
         self._before_writes: dict[Job[Any], int] = {}  # unfinished jobs, with the id of their process
 
     def order_before_writes(self, job: Job[Any]) -> None:
         self._before_writes[job] = os.getpid()
-        job.on_done = lambda done: self._before_writes.pop(done, None)
-        if job.done:
-            job.on_done(job)
+        job.when_done(lambda done: self._before_writes.pop(done, None))
+
+    @contextlib.contextmanager
+    def holding_task(self, attempt: int) -> Iterator[None]:
+        """Dedicates this task, and those that it creates, to an exclusive transaction."""
+        outer, inside = _attempts.current.get(), _inside.get()
+        self._exclusive = attempt
+        _attempts.current.set(attempt)
+        _inside.set((*inside, attempt))
+        try:
+            yield
+        finally:
+            self._exclusive = 0
+            _attempts.current.set(outer)  # reset() would raise if the collector closes the coroutine
+            _inside.set(inside)
+
+    def refuse_if_held(self, action: str) -> None:
+        """The library cannot refuse a call that gets no worker, because all of them wait for the transaction."""
+        if self._exclusive in _inside.get():
+            raise _attempts.would_wait(action)
 
     async def await_turn(self) -> None:
         """Call before a write. Waits for canceled writes that continue, and for watches that are starting."""
+        self.refuse_if_held("write through the Db")
         for job, pid in self._before_writes.copy().items():
             if not job.done and pid == os.getpid():
                 await job.wait()

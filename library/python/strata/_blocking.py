@@ -150,7 +150,8 @@ def _yielding(hub: Any, worker: SimpleQueue[_Job], call: Callable[[], T]) -> T:
 
 
 def directly(call: Callable[[], T]) -> T:
-    return call()
+    """For a local store, whose calls wait only for the disk and for an exclusive transaction."""
+    return _core.call_with_signals(call) if gevent_hub() is None else call()
 
 
 def interruptibly(call: Callable[[], T]) -> T:

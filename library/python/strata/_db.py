@@ -25,7 +25,7 @@ from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
 from ._responses import has_changed, to_changes, to_record_with_deadline
 from ._results import ArchiveStatus, Change, DeleteResult, Record, RecordWithDeadline, Response, Stats, TxnResult
 from ._times import Moment, from_microseconds, is_moment, past_microseconds, span_begin, to_microseconds, to_span
-from ._transaction import ATTEMPTS, Transaction, put_edited, refuse_coroutine, transact, update_attempts
+from ._transaction import ATTEMPTS, Transaction, exclusively, put_edited, refuse_coroutine, transact, update_attempts
 from ._undo import ALL_KEYS, ANYONE, Confirm, Revert, RevertResult, UndoResult, undo
 from ._units import Duration, Size, lease_seconds, to_size
 from ._view import Reader, View
@@ -256,19 +256,31 @@ class Db(_core.Db, Reader):
             return result
         return TxnResult(None, result.succeeded, result.responses)  # the store's revision is another writer's
 
-    def transact(self, function: Callable[[Transaction], T], *, attempts: int = ATTEMPTS) -> T:
+    def transact(self, function: Callable[[Transaction], T], *, attempts: int = ATTEMPTS,
+                 exclusive: bool = False) -> T:
         """Runs function(txn) as one serializable transaction, and returns its result.
 
         If another writer changes what it has read, it is called again, so it should have no side effects. If it raises
         an exception, nothing is written. Raises AbortedError after `attempts` conflicts. A write of the function
         through the Db, and not through `txn`, raises FailedPreconditionError; see outside_transaction().
-        """
-        return transact(self, function, attempts)[0]
 
-    def commit(self, function: Callable[[Transaction], T], *, attempts: int = ATTEMPTS) -> tuple[T, int | None]:
+        With `exclusive`, the function is called exactly once; see exclusive().
+        """
+        return transact(self, function, attempts, exclusive)[0]
+
+    def commit(self, function: Callable[[Transaction], T], *, attempts: int = ATTEMPTS,
+               exclusive: bool = False) -> tuple[T, int | None]:
         """Like transact(), but returns the function's result and its revision; None if it changed nothing."""
-        (result, txn), _ = transact(self, lambda txn: (refuse_coroutine(function(txn)), txn), attempts)
+        (result, txn), _ = transact(self, lambda txn: (refuse_coroutine(function(txn)), txn), attempts, exclusive)
         return result, txn._revision
+
+    def exclusive(self) -> contextlib.AbstractContextManager[Transaction]:
+        """A transaction that is committed at the end of the `with` block, unless the block raises.
+
+        It cannot conflict, as all other writes wait meanwhile. So the block must not wait for another thread's write.
+        Raises UnimplementedError under gevent, and unless the store is from open(), and neither shared nor replicated.
+        """
+        return exclusively(self)
 
     def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None], *,
                attempts: int = ATTEMPTS) -> int | None:

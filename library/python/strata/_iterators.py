@@ -31,12 +31,15 @@ class _Cursor(Resource):
             raise errors.AbortedError("the iterator was interrupted and could skip records; create a new one")
         self._interrupted = True
         try:
-            result = self._store._run(lambda: call(handle))
+            result = self._step(lambda: call(handle))
         except errors.Error:
             self._interrupted = False
             raise
         self._interrupted = False
         return result
+
+    def _step(self, call: Callable[[], T]) -> T:
+        return self._store._run(call)
 
 
 class Iterator(_core.Iterator, _Cursor):

@@ -7,7 +7,7 @@ from collections.abc import Generator
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
-from . import errors
+from . import _attempts, errors
 from ._blocking import in_slices
 from ._native import Bytes, Self, c_bytes, check, from_c_bytes, integer, lib, output, owned, to_bytes
 from ._operations import Compare
@@ -51,6 +51,7 @@ class Lock(Resource):
     def __init__(self, store: "Db", name: Name, ttl: Duration, limit: float, function: Any, *value: Any) -> None:
         arguments = c_bytes(to_name(name), "name"), *value, math.ceil(ttl_seconds(ttl))
         self._name = name
+        _attempts.refuse_if_held("wait for a lock")
         # Callers that only try must not keep the queue occupied among themselves.
         if limit == 0 and name and any(each.lease for each in store.range(prefix=to_name(name) + b"/", limit=1)):
             raise self._timed_out(limit)
@@ -75,6 +76,7 @@ class Lock(Resource):
         """Releases the lock. May be called again. After an error it expires with its TTL."""
         if self._closed:
             return
+        _attempts.refuse_if_held("release a lock")
         try:
             with contextlib.suppress(errors.ClosedError, errors.ForkedError):
                 self._run(lambda: check(lib.strata_lock_release(self._owned)))

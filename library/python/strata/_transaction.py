@@ -1,15 +1,19 @@
 """Transactions that read, decide and write. The library validates them, and decides whose turn it is."""
+import contextlib
 import functools
 import inspect
+import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Generator
 from typing import TYPE_CHECKING, Any, Protocol, SupportsIndex
 
-from . import _attempts, errors
-from ._blocking import T, in_slices
+from . import _attempts, _core, errors
+from ._blocking import T, gevent_hub, in_slices
 from ._identity import same_store
-from ._native import Bytes, c_bytes, check, ffi, integer, lib, output, owned, to_int
-from ._operations import Compare, Delete, Operation, Put, Range
+from ._iterators import Iterator
+from ._keys import Scan
+from ._native import Bytes, address, c_bytes, check, ffi, integer, lib, output, owned, to_int
+from ._operations import Compare, Delete, Operation, Put, Range, to_flags
 from ._resource import Resource
 from ._responses import _records
 from ._results import Record
@@ -36,13 +40,28 @@ class Fence(Protocol):
     def _store(self) -> "Db": ...
 
 
+class TransactionIterator(Iterator):
+    _store: "Transaction"
+
+    def _step(self, call: Callable[[], T]) -> T:
+        if self._store._closed:
+            raise errors.ClosedError("the iterator's transaction has ended")
+        return self._store._read(call)
+
+
 class Transaction(Resource):
     """What the function of Db.transact gets. It reads one revision and its own writes, which are buffered."""
 
-    def __init__(self, store: "Db", attempts: int) -> None:
+    _iterator_type = TransactionIterator  # for _core
+
+    def __init__(self, store: "Db", attempts: int, exclusive: bool = False) -> None:
         if to_int(attempts, "attempts") < 1:
             raise errors.InvalidArgumentError(f"attempts must be at least 1, not {attempts}")
-        handle = owned("strata_transaction", lib.strata_transaction_new, store._handle, min(attempts, 2**31 - 1))
+        if exclusive:
+            handle = store._run(
+                lambda: owned("strata_transaction", lib.strata_transaction_new_exclusive, store._handle))
+        else:
+            handle = owned("strata_transaction", lib.strata_transaction_new, store._handle, min(attempts, 2**31 - 1))
         super().__init__(handle, store._run)
         self._store = store
         self._prefix = store._prefix
@@ -64,6 +83,13 @@ class Transaction(Resource):
               reverse: bool = False) -> list[Record]:
         """Reads a range. Adding, changing or deleting one of its keys, up to `limit`, is a conflict."""
         return self._range(Range(prefix=prefix, begin=begin, end=end, limit=limit, reverse=reverse))
+
+    def iterator(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
+                 reverse: bool = False, keys_only: bool = False) -> Iterator:
+        """Like Db.iterator, but each step sees the transaction's writes so far. It fails once the attempt has ended."""
+        scan = Scan(prefix, begin, end, 0, to_flags(keys_only=keys_only))
+        return self._read(lambda: _core.stepwise_iterator(self, address(
+            output("strata_iterator*", lib.strata_transaction_iterator, self._handle, scan.pointer)), reverse))
 
     def put(self, key: Bytes, value: Bytes, *, lease: SupportsIndex | None = None, ttl: Duration | None = None,
             keep_lease: bool = False) -> None:
@@ -169,8 +195,31 @@ def refuse_coroutine(result: T) -> T:
     return result
 
 
-def transact(store: "Db", function: Callable[[Transaction], T], attempts: int) -> tuple[T, int]:
+def refuse_gevent() -> None:
+    monkey = sys.modules.get("gevent.monkey")
+    if gevent_hub() is not None or (monkey is not None and monkey.is_module_patched("threading")):
+        raise errors.UnimplementedError(
+            "an exclusive transaction cannot run under gevent, where another greenlet's write would block its thread; "
+            "use transact() without exclusive=True")
+
+
+@contextlib.contextmanager
+def exclusively(store: "Db") -> Generator[Transaction, None, None]:
+    refuse_gevent()
+    _attempts.refuse_if_held("begin another one")
+    with Transaction(store, 1, exclusive=True) as txn:
+        with _attempts.holding_thread(txn._begin_attempt()):
+            yield txn
+        txn._commit()
+
+
+def transact(store: "Db", function: Callable[[Transaction], T], attempts: int,
+             exclusive: bool = False) -> tuple[T, int]:
     """Returns the function's last result, and the revision of the commit."""
+    if exclusive:
+        with exclusively(store) as txn:
+            result = refuse_coroutine(function(txn))
+        return result, txn._revision or 0
     txn = Transaction(store, attempts)
     try:
         while True:

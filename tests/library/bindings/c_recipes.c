@@ -61,6 +61,115 @@ static void own_writes(strata_db* db) {
   strata_free(txn);
 }
 
+static void write_in(strata_transaction* txn, int type, strata_bytes key) {
+  strata_op op = {.type = type, .key = key};
+  if (type == STRATA_PUT) op.value = B("new");
+  OK(strata_transaction_execute(txn, &op, NULL));
+}
+
+static void iterators_see_writes(strata_db* db) {
+  const strata_scan past = {.revision = 1};
+  strata_transaction* txn;
+  strata_iterator* it;
+  const strata_result* r;
+  OK(strata_put(db, B("a"), B("1")));
+  OK(strata_put(db, B("c"), B("3")));
+  OK(strata_put(db, B("e"), B("5")));
+  OK(strata_transaction_new(db, 0, &txn));
+  INVALID(strata_transaction_iterator(txn, &past, &it));
+  OK(strata_transaction_iterator(txn, NULL, &it));
+  OK(strata_iterator_next(it, 1, &r));
+  RECORDS("a=1 ", r);
+  write_in(txn, STRATA_PUT, B("b"));
+  INVALID(strata_iterator_next(it, 0, &r));
+  OK(strata_iterator_next(it, 2, &r));
+  RECORDS("b=new c=3 ", r);
+  OK(strata_iterator_seek_for_prev(it, B("c")));
+  write_in(txn, STRATA_DELETE, B("c"));
+  OK(strata_iterator_prev(it, 9, &r));
+  RECORDS("b=new a=1 ", r);
+  OK(strata_iterator_rewind(it));
+  OK(strata_iterator_prev(it, 1, &r));
+  RECORDS("e=5 ", r);
+  strata_free(txn);
+  FAILS(STRATA_FAILED_PRECONDITION, strata_iterator_prev(it, 1, &r));
+  strata_free(it);
+}
+
+static int give_up(void* context) { return context == NULL; }
+
+static void exclusive(strata_db* db) {
+  strata_transaction *txn, *second;
+  strata_iterator* it;
+  strata_commit commit;
+  const strata_result* r;
+  uint64_t attempt;
+  OK(strata_transaction_new_exclusive(db, &txn));
+  strata_set_interrupt(give_up, NULL);
+  FAILS(STRATA_CANCELED, strata_transaction_new_exclusive(db, &second));
+  strata_set_interrupt(NULL, NULL);
+  OK(strata_transaction_attempt(txn, &attempt));
+  strata_set_attempt(attempt);
+  FAILS(STRATA_FAILED_PRECONDITION, strata_put(db, B("a"), B("1")));
+  strata_set_attempt(0);
+  write_in(txn, STRATA_PUT, B("a"));
+  OK(strata_transaction_commit(txn, 0, &commit));
+  EXPECT(commit.state == STRATA_COMMITTED);
+
+  // Neither a committed one nor the iterator of a freed one keeps the turn.
+  OK(strata_transaction_new_exclusive(db, &second));
+  write_in(second, STRATA_DELETE, B("a"));
+  OK(strata_transaction_iterator(second, NULL, &it));
+  strata_free(second);
+  OK(strata_put(db, B("b"), B("2")));
+  OK(strata_get(db, B("a"), 0, &r));
+  RECORDS("a=new ", r);
+  strata_free(it);
+  strata_free(txn);
+}
+
+static void deletes_within(strata_db* db) {
+  const struct {
+    strata_bytes begin, end;
+    const char* left;
+  } cases[] = {{B("b"), B(""), "a=1 "},
+               {B(""), B("b"), "b=2 c=3 "},
+               {B(""), B(""), ""},
+               {B("\0"), B("\0"), "a=1 b=2 c=3 "},
+               {B("c"), B("a"), "a=1 b=2 c=3 "}};
+  const strata_op all = {.type = STRATA_RANGE, .flags = STRATA_PREFIX};
+  for (size_t i = 0; i < 3 * (sizeof(cases) / sizeof(cases[0])); ++i) {
+    const strata_op op = {.type = STRATA_DELETE,
+                          .flags = STRATA_WITHIN,
+                          .key = cases[i / 3].begin,
+                          .end = cases[i / 3].end};
+    strata_batch* batch = NULL;
+    strata_transaction* txn = NULL;
+    strata_commit commit;
+    const strata_result* r;
+    OK(strata_put(db, B("a"), B("1")));
+    OK(strata_put(db, B("b"), B("2")));
+    OK(strata_put(db, B("c"), B("3")));
+    if (i % 3 == 0) {
+      OK(strata_execute(db, &op, NULL));
+    } else if (i % 3 == 1) {
+      OK(strata_batch_new(&batch));
+      INVALID(
+          strata_batch_delete(batch, op.key, op.end, op.flags | STRATA_PREFIX));
+      OK(strata_batch_delete(batch, op.key, op.end, op.flags));
+      OK(strata_write(db, batch, 0, NULL));
+    } else {
+      OK(strata_transaction_new(db, 0, &txn));
+      OK(strata_transaction_execute(txn, &op, NULL));
+      OK(strata_transaction_commit(txn, -1, &commit));
+    }
+    OK(strata_execute(db, &all, &r));
+    RECORDS(cases[i / 3].left, r);
+    strata_free(batch);
+    strata_free(txn);
+  }
+}
+
 static void prefixes(strata_db* db) {
   strata_db *outer, *inner;
   const strata_result* r;
@@ -141,6 +250,9 @@ static void units(strata_db* db) {
 void run_recipe_tests(void) {
   RUN(retries);
   RUN(own_writes);
+  RUN(iterators_see_writes);
+  RUN(exclusive);
+  RUN(deletes_within);
   RUN(prefixes);
   RUN(elections);
   RUN(units);

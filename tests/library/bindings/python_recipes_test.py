@@ -64,6 +64,47 @@ class AnyStore:
         self.assertRaises(ZeroDivisionError, db.transact, lambda txn: (txn.put(b"k", b"v"), 1 / 0))
         self.assertNotIn(b"k", db)
 
+    def test_each_step_of_a_transactions_iterator_sees_its_writes(self):
+        db = self.open()
+        db.load({b"a": b"1", b"c": b"3", b"d": b"4"})
+
+        def walk(txn):
+            records = txn.iterator()
+            self.assertEqual(b"a", next(records).key)
+            txn.put(b"b", b"2")
+            self.assertEqual((b"b", b"2"), next(records)[:2])
+            records.seek(b"c")
+            txn.delete(b"c")
+            self.assertEqual([b"d"], [record.key for record in records])
+            self.assertEqual([(b"b", b""), (b"a", b"")],
+                             [record[:2] for record in txn.iterator(end=b"d", reverse=True, keys_only=True)])
+            return txn.iterator()
+
+        self.assertRaises(strata.ClosedError, next, db.transact(walk))
+
+    def test_a_transactions_iterator_does_not_read_ahead_in_asyncio(self):
+        async def walk_back(txn):
+            records = txn.iterator(reverse=True)
+            self.assertEqual(b"d", (await anext(records)).key)
+            txn.put(b"c", b"3")
+            self.assertEqual(b"c", (await anext(records)).key)
+            await records.seek(b"b")
+            txn.delete(b"b")
+            self.assertEqual([b"a"], [record.key async for record in records])
+
+        async def test(db):
+            await db.write(strata.Batch().put(b"a", b"1").put(b"b", b"2").put(b"d", b"4"))
+            await db.transact(walk_back)
+
+        self.run_async(test)
+
+    def test_only_a_store_of_one_process_has_exclusive_transactions(self):
+        db = self.open()
+        if isinstance(self, EmbeddedTest):
+            self.assertEqual((1, db.revision() + 1), db.commit(lambda txn: txn.increment(b"n"), exclusive=True))
+        else:
+            self.assertRaises(strata.UnimplementedError, db.transact, self.fail, exclusive=True)
+
     def test_threads_take_turns(self):
         db = self.open()
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
