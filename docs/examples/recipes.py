@@ -27,6 +27,11 @@ def transfer(txn: strata.Transaction) -> None:
 db.transact(transfer)
 print(dict(accounts))  # {'ann': 70, 'bob': 130}
 
+with db.exclusive() as txn:
+    for record in txn.iterator(prefix=b"accounts/"):
+        if record.value == b"0":
+            txn.delete(record.key)
+
 with db.lock("locks/report", timeout=60) as lock:
     def publish(txn: strata.Transaction) -> None:
         txn.require(lock)  # fails if another process has the lock by now

@@ -27,6 +27,16 @@ strata::Status Run(const std::string& directory) {
   };
   STRATA_RETURN_IF_ERROR(strata::Transact(db.get(), transfer).status());
 
+  const auto close_empty = [](strata::Transaction& txn) -> strata::Status {
+    strata::Iterator it = txn.NewIterator({.prefix = "account/"});
+    for (const strata::KeyValue& kv : it) {
+      if (kv.value == "0") txn.Delete(kv.key);
+    }
+    return it.status();
+  };
+  STRATA_RETURN_IF_ERROR(
+      strata::Transact(db.get(), close_empty, {.exclusive = true}).status());
+
   // Transfers 30 if both balances are still the expected ones.
   using strata::Get, strata::Put, strata::Value, strata::Version;
   auto moved = strata::Txn()
