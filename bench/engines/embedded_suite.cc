@@ -15,6 +15,7 @@
 #include "base/format.h"
 #include "base/random.h"
 #include "bench/engines/engines.h"
+#include "bench/engines/suite_counters.h"
 #include "bench/engines/suite_data.h"
 #include "bench/engines/suite_reads.h"
 #include "bench/engines/suite_rows.h"
@@ -417,6 +418,41 @@ class EmbeddedSuite {
     return Settle();
   }
 
+  Status LoadSorted(const std::string& row) {
+    DataShape shape = ShapeOf(spec_.keys);
+    shape.shuffled = false;
+    RETURN_IF_ERROR(StartOver(shape));
+    std::string key;
+    const SortedPuts put_at = [&](uint64_t at) {
+      data_->MakeKey(at, &key);
+      return Change{.key = key, .value = data_->ValueAt(at, kLoadedVersion)};
+    };
+    const Work load = [&] { return store_->LoadSorted(shape.keys, put_at); };
+    RETURN_IF_ERROR(Time(row, shape.keys, [&] { return WithStore(load); }));
+    return WithReader(
+        [&] { return Reads().Verify(reader_.get(), 0, shape.keys).status(); });
+  }
+
+  // Increments one counter, or transfers between accounts: on one thread
+  // without syncs, or on eight with a sync for each commit.
+  template <bool kTransfers, bool kDurable>
+  Status Count(const std::string& row) {
+    const uint64_t commits = KeysOver(spec_, kDurable ? 250 : 5);
+    const SuiteCounters counters(kTransfers ? KeysOver(spec_, 10) + 1 : 1,
+                                 commits, seed_);
+    RETURN_IF_ERROR(StartOver({.value_bytes = 8}, kDurable));
+    RETURN_IF_ERROR(WithStore([&] { return counters.Fill(store_.get()); }));
+    const Work run = [&] {
+      return counters.Run(store_.get(), kDurable ? 8 : 1, *monitor_);
+    };
+    const Status timed = WithStore([&] { return Time(row, commits, run); });
+    if (timed.code() == Code::kUnimplemented) {
+      return Skip(row, Format("{} is opened without transactions", engine_));
+    }
+    RETURN_IF_ERROR(timed);
+    return WithReader([&] { return counters.Verify(reader_.get()); });
+  }
+
   // The pace sets the elapsed time, so the row is the CPU time, which the
   // runner records as "NAME-cpu".
   Status PutPaced(const std::string& row) {
@@ -641,6 +677,13 @@ const SuiteRow EmbeddedSuite::kRows[] = {
     {"queue", "queue-head", kLateQueue, kClosed, &S::PeekQueue},
     {"queue", "queue-disk-early", kEarlyQueue, kFilled, &S::Disk, "MiB"},
     {"queue", "queue-disk-late", kLateQueue, kFilled, &S::Disk, "MiB"},
+    {"transactions", "increment", kOwnStores, kClosed, &S::Count<false, false>},
+    {"transactions", "increment-sync-8", kOwnStores, kClosed,
+     &S::Count<false, true>},
+    {"transactions", "transfer", kOwnStores, kClosed, &S::Count<true, false>},
+    {"transactions", "transfer-sync-8", kOwnStores, kClosed,
+     &S::Count<true, true>},
+    {"sorted", "load-sorted", kOwnStores, kClosed, &S::LoadSorted},
     {"low-memory", "scan-low-memory", kLowMemory, kFill, &S::ScanInLowMemory},
     {"low-memory", "memory-limit", kLowMemory, kFilled, &S::MemoryLimit, "MiB"},
 };
@@ -666,7 +709,8 @@ std::string DescribeEmbeddedSuite(const WorkloadSpec& spec,
                                   const SuiteOptions& suite) {
   return Format(
       "{} keys of {}, values of {}, {}; batches of {}; means for each key or "
-      "seek; only put-sync and create sync each write, and the other writes "
+      "seek; only create and the -sync rows sync each write, and the other "
+      "puts "
       "include Open and Close",
       FormatNumber(static_cast<double>(spec.keys)), FormatBytes(spec.key_bytes),
       FormatBytes(spec.value_bytes),

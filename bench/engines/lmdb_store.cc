@@ -85,16 +85,43 @@ class LmdbStore : public Store {
   }
 
   Status Write(std::span<const Change> changes) override {
-    MDB_txn* txn = nullptr;
-    RETURN_IF_ERROR(FromLmdb(mdb_txn_begin(env_, nullptr, 0, &txn)));
-    written_ = true;
-    for (const Change& change : changes) {
-      const int result = Apply(txn, change);
-      if (result == 0 || result == MDB_NOTFOUND) continue;
-      mdb_txn_abort(txn);
-      return FromLmdb(result);
-    }
-    return FromLmdb(mdb_txn_commit(txn));
+    return Commit([&](MDB_txn* txn) {
+      for (const Change& change : changes) {
+        const int result = Apply(txn, change);
+        if (result != 0 && result != MDB_NOTFOUND) return result;
+      }
+      return 0;
+    });
+  }
+
+  Status LoadSorted(uint64_t count, const SortedPuts& put_at) override {
+    return Commit([&](MDB_txn* txn) {
+      MDB_cursor* cursor = nullptr;  // the transaction's end closes it
+      int result = mdb_cursor_open(txn, table_, &cursor);
+      for (uint64_t i = 0; i < count && result == 0; ++i) {
+        const Change put = put_at(i);
+        MDB_val key = ToVal(put.key);
+        MDB_val value = ToVal(put.value);
+        result = mdb_cursor_put(cursor, &key, &value, MDB_APPEND);
+      }
+      return result;
+    });
+  }
+
+  Status Add(std::span<const Addend> addends) override {
+    return Commit([&](MDB_txn* txn) {
+      for (const auto& [name, amount] : addends) {
+        MDB_val key = ToVal(name);
+        MDB_val old = {};
+        int result = mdb_get(txn, table_, &key, &old);
+        if (result != 0) return result;
+        const std::string sum =
+            std::to_string(std::stoll(std::string(FromVal(old))) + amount);
+        result = Apply(txn, {.key = name, .value = sum});
+        if (result != 0) return result;
+      }
+      return 0;
+    });
   }
 
   StatusOr<std::unique_ptr<StoreReader>> NewReader() override {
@@ -104,6 +131,17 @@ class LmdbStore : public Store {
   }
 
  private:
+  // Runs `body` in a write transaction, and commits that if it returns 0.
+  Status Commit(const auto& body) {
+    MDB_txn* txn = nullptr;
+    RETURN_IF_ERROR(FromLmdb(mdb_txn_begin(env_, nullptr, 0, &txn)));
+    written_ = true;
+    const int result = body(txn);
+    if (result == 0) return FromLmdb(mdb_txn_commit(txn));
+    mdb_txn_abort(txn);
+    return FromLmdb(result);
+  }
+
   int Apply(MDB_txn* txn, const Change& change) {
     MDB_val key = ToVal(change.key);
     MDB_val value = ToVal(change.value);

@@ -9,6 +9,7 @@
 #include <rocksdb/comparator.h>
 #include <rocksdb/db.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/sst_file_writer.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 
@@ -195,6 +196,24 @@ class LsmStore : public Store {
   bool flush_at_close_ = false;
 };
 
+class RocksDbStore final : public LsmStore<RocksDbApi> {
+ public:
+  // Writes one table, and moves it into the store.
+  Status LoadSorted(uint64_t count, const SortedPuts& put_at) override {
+    const std::string path = db_->GetName() + "/sorted-load";
+    rocksdb::SstFileWriter table(rocksdb::EnvOptions(), db_->GetOptions());
+    RETURN_IF_ERROR(FromLsm(table.Open(path)));
+    for (uint64_t i = 0; i < count; ++i) {
+      const Change put = put_at(i);
+      RETURN_IF_ERROR(FromLsm(table.Put(put.key, put.value)));
+    }
+    RETURN_IF_ERROR(FromLsm(table.Finish()));
+    rocksdb::IngestExternalFileOptions ingestion;
+    ingestion.move_files = true;
+    return FromLsm(db_->IngestExternalFile({path}, ingestion));
+  }
+};
+
 // Orders by key, and then by a timestamp of 8 bytes, the newest first. RocksDB
 // 7 does not export its own.
 class TimestampOrder final : public rocksdb::Comparator {
@@ -316,7 +335,7 @@ StatusOr<std::unique_ptr<Store>> OpenLevelDb(const StoreOptions& options) {
 }
 
 StatusOr<std::unique_ptr<Store>> OpenRocksDb(const StoreOptions& options) {
-  return LsmStore<RocksDbApi>::Open(options);
+  return LsmStore<RocksDbApi>::Open<RocksDbStore>(options);
 }
 
 StatusOr<std::unique_ptr<Store>> OpenRocksDbWithHistory(

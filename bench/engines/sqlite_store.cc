@@ -71,16 +71,23 @@ class SqliteStore : public Store {
   }
 
   Status Write(std::span<const Change> changes) override {
-    const MutexLock lock(&mutex_);
-    if (changes.size() == 1) return Apply(changes[0]);
-    RETURN_IF_ERROR(writer_.Run("BEGIN"));
-    for (const Change& change : changes) {
-      Status applied = Apply(change);
-      if (applied.ok()) continue;
-      writer_.Run("ROLLBACK").IgnoreError();
-      return applied;
-    }
-    return writer_.Run("COMMIT");
+    return Commit(changes.size(), [&](SqliteConnection& writer, uint64_t i) {
+      return Apply(writer, changes[i]);
+    });
+  }
+
+  Status LoadSorted(uint64_t count, const SortedPuts& put_at) override {
+    return Commit(count, [&](SqliteConnection& writer, uint64_t i) {
+      const Change put = put_at(i);
+      return writer.Run("INSERT INTO kv VALUES (?, ?)", {put.key, put.value});
+    });
+  }
+
+  Status Add(std::span<const Addend> addends) override {
+    return Commit(addends.size(), [&](SqliteConnection& writer, uint64_t i) {
+      return writer.Run("UPDATE kv SET value = value + ? WHERE key = ?",
+                        {addends[i].amount, addends[i].key});
+    });
   }
 
   StatusOr<std::unique_ptr<StoreReader>> NewReader() override {
@@ -90,11 +97,25 @@ class SqliteStore : public Store {
   }
 
  private:
-  Status Apply(const Change& change) REQUIRES(mutex_) {
-    if (change.erase) {
-      return writer_.Run("DELETE FROM kv WHERE key = ?", {change.key});
+  // Runs `count` statements in one transaction.
+  Status Commit(uint64_t count, const auto& run) {
+    const MutexLock lock(&mutex_);
+    if (count == 1) return run(writer_, 0);
+    RETURN_IF_ERROR(writer_.Run("BEGIN"));
+    for (uint64_t i = 0; i < count; ++i) {
+      Status applied = run(writer_, i);
+      if (applied.ok()) continue;
+      writer_.Run("ROLLBACK").IgnoreError();
+      return applied;
     }
-    return writer_.Run(
+    return writer_.Run("COMMIT");
+  }
+
+  static Status Apply(SqliteConnection& writer, const Change& change) {
+    if (change.erase) {
+      return writer.Run("DELETE FROM kv WHERE key = ?", {change.key});
+    }
+    return writer.Run(
         "INSERT INTO kv VALUES (?, ?) "
         "ON CONFLICT (key) DO UPDATE SET value = excluded.value",
         {change.key, change.value});

@@ -94,6 +94,16 @@ class WalkingReader : public StoreReader {
   }
 };
 
+// An amount to add to the decimal number that a key has.
+struct Addend {
+  std::string_view key;
+  int64_t amount = 0;
+};
+
+// Returns the put at a position in key order. Its key is valid until the next
+// call, and its value until the load ends.
+using SortedPuts = std::function<Change(uint64_t position)>;
+
 // An embedded key-value store, used through its public API. Thread-safe. The
 // destructor closes it.
 class Store {
@@ -102,6 +112,12 @@ class Store {
 
   // One atomic write.
   virtual Status Write(std::span<const Change> changes) = 0;
+  // Fills the empty store in its fastest way; by default with large batches.
+  virtual Status LoadSorted(uint64_t count, const SortedPuts& put_at);
+  // One transaction that reads and writes each key. REQUIRES: the keys exist
+  virtual Status Add(std::span<const Addend> /*addends*/) {
+    return UnimplementedError("the store has no transactions");
+  }
   // Each of its reads sees the latest write.
   virtual StatusOr<std::unique_ptr<StoreReader>> NewReader() = 0;
 

@@ -10,7 +10,9 @@
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/workloads/workload_file.h"
+#include "strata/bulk_loader.h"
 #include "strata/db.h"
+#include "strata/transaction.h"
 
 namespace strata::bench {
 namespace {
@@ -123,6 +125,28 @@ class StrataDbStore : public Store {
                    : batch.Put(change.key, change.value);
     }
     return db_->Write(batch).status();
+  }
+
+  Status LoadSorted(uint64_t count, const SortedPuts& put_at) override {
+    BulkLoader loader(db_.get());
+    for (uint64_t i = 0; i < count; ++i) {
+      const Change put = put_at(i);
+      RETURN_IF_ERROR(loader.Put(put.key, put.value));
+    }
+    return loader.Finish().status();
+  }
+
+  Status Add(std::span<const Addend> addends) override {
+    if (addends.size() == 1) {
+      return db_->Increment(addends[0].key, addends[0].amount).status();
+    }
+    const auto body = [addends](Transaction& txn) -> Status {
+      for (const auto& [key, amount] : addends) {
+        RETURN_IF_ERROR(txn.Increment(key, amount).status());
+      }
+      return Status::Ok();
+    };
+    return Transact(db_.get(), body).status();
   }
 
   StatusOr<std::unique_ptr<StoreReader>> NewReader() override {

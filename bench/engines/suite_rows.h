@@ -29,6 +29,7 @@ enum class SuiteStage {
   kHistory,
   kEarlyQueue,
   kLateQueue,  // continues on the store of kEarlyQueue
+  kOwnStores,  // each row makes its own
 };
 
 // When a row runs within its stage. The steps run in this order, and the rows

@@ -81,6 +81,8 @@ class ProgramTest(unittest.TestCase):
         self.assertEqual(len(rows), 10)
         for (_, engine), metrics in rows.items():
             expected = {name for name in listed if re.search("strata|history", engine) or "history" not in name}
+            if re.match("leveldb|rocksdb", engine):
+                expected = {name for name in expected if not re.match("increment|transfer", name)}
             self.assertEqual(set(metrics) - {f"{name}-cpu" for name in expected} | optional, expected, engine)
 
     def test_kept_history_has_the_rows_of_the_manual(self) -> None:

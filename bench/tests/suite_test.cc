@@ -9,6 +9,7 @@
 
 #include "bench/engines/embedded_suite.h"
 #include "bench/engines/records_access.h"
+#include "bench/engines/suite_counters.h"
 #include "bench/engines/suite_data.h"
 #include "bench/engines/suite_reads.h"
 #include "bench/engines/suite_rows.h"
@@ -95,6 +96,15 @@ TEST_F(SuiteReadsTest, PodNamesSortAsTheirNumbers) {
   }
 }
 
+TEST(SuiteCountersTest, FindsALostIncrement) {
+  const SuiteCounters counters(/*numbers=*/1, /*transactions=*/5, /*seed=*/1);
+  MapReader store;
+  store.rows["account/10000000"] = "5";
+  EXPECT_TRUE(counters.Verify(&store).ok());
+  store.rows["account/10000000"] = "4";
+  EXPECT_EQ(counters.Verify(&store).code(), Code::kDataLoss);
+}
+
 // The rows that run for a selection, in order.
 std::string SuitePlan(const std::vector<std::string>& names) {
   const SuiteRows rows(EmbeddedSuiteTable(), names);
@@ -117,6 +127,7 @@ TEST(SuiteRowsTest, RunsRowsByStageAndStep) {
 
 TEST(SuiteRowsTest, AlsoRunsTheRowsThatFillTheStore) {
   EXPECT_EQ(SuitePlan({"get-steady"}), "put-batch put-steady get-steady ");
+  EXPECT_EQ(SuitePlan({"transfer"}), "transfer ");
   EXPECT_EQ(SuitePlan({"queue-head"}), "queue-early queue-late queue-head ");
   EXPECT_EQ(SuitePlan({"memory-limit", "get-writer"}),
             "scan-low-memory memory-limit put-batch get-writer ");
