@@ -187,8 +187,11 @@ void Reader::Changes(const Selection& selection, Revision after,
 }
 
 void Reader::Watch() {
-  const Revision after = std::max(
-      Revision(1), last() - static_cast<int64_t>(run_.random().Below(30)));
+  WatchAfter(std::max(Revision(1),
+                      last() - static_cast<int64_t>(run_.random().Below(30))));
+}
+
+void Reader::WatchAfter(Revision after) {
   run_.Trace("watch after ", after);
   const std::vector<const Version*> right =
       ChangesOf({}, {.after = after, .until = last()});

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -55,10 +56,16 @@ DbOptions DrawDbOptions(Run* run, Topic ending) {
 
 class EmbeddedSite final : public Site {
  public:
-  EmbeddedSite(Run* run, Truth* truth)
+  EmbeddedSite(Run* run, Truth* truth, Duration sync_time = {})
       : run_(*run), random_(run->random()), truth_(*truth) {
     options_.env = &disk_;
     options_.logger = &logger_;
+    // Other threads run while a sync takes its time.
+    disk_.SetObserver([sync_time](const DiskAccess& access) {
+      if (access.operation == DiskOperation::kSync && sync_time > Duration()) {
+        SleepFor(sync_time);
+      }
+    });
     truth_.SetRetention(options_.auto_compaction);
     CHECK_OK(disk_.MakeDirs("archive"));
     CHECK_OK(disk_.SyncDir("/"));
@@ -72,7 +79,10 @@ class EmbeddedSite final : public Site {
   bool FilesHave(std::string_view bytes) override {
     return FolderHas(&disk_, kStoreDirectory, bytes);
   }
+  bool has_exclusive_transactions() const override { return true; }
   void Disturb() override;
+  void CrashDuring(const Crash& crash,
+                   const std::function<void()>& work) override;
   bool Excuses(const Status& error) override;
   void End();
 
@@ -111,6 +121,7 @@ class EmbeddedSite final : public Site {
   void FlipBitOfIndex();
   void DamageLog();
   void Heal();
+  void Recover(std::string_view stage);
 
   Run& run_;
   Random& random_;
@@ -125,6 +136,7 @@ class EmbeddedSite final : public Site {
   Duration downtime_{};  // in all
   Duration clock_error_{};
   bool is_full_ = false;
+  std::optional<Crash> crash_;  // that CrashDuring waits for
   // Until this time, errors for lack of space are excused. A store notices only
   // after a delay that its disk has space again.
   Time full_until_{};
@@ -276,10 +288,34 @@ void EmbeddedSite::Strike(Topic fault) {
   }
 }
 
+// If the work ends before the crash, Close flushes its writes.
+void EmbeddedSite::CrashDuring(const Crash& crash,
+                               const std::function<void()>& work) {
+  crash_ = crash;
+  disk_.PowerOffAt(random_.Between(1, crash.operations));
+  work();
+  if (!crash_) return;
+  AnnounceClose();
+  const Status closed = db_->Close();
+  if (!closed.ok() && !disk_.powered_off()) {
+    run_.Fail("the store does not close: ", closed);
+  }
+  Recover(disk_.powered_off() ? "in the flush of" : "after");
+}
+
+void EmbeddedSite::Recover(std::string_view stage) {
+  const std::optional<Crash> crash = std::exchange(crash_, std::nullopt);
+  if (crash) {
+    run_.Trace("crash: ", crash->is_kill ? "a kill " : "a power loss ", stage,
+               " ", crash->during);
+  }
+  Close(/*cleanly=*/false, /*keeps_cache=*/crash && crash->is_kill);
+  Boot();
+}
+
 bool EmbeddedSite::Excuses(const Status& error) {
   if (disk_.powered_off()) {
-    Close(/*cleanly=*/false);
-    Boot();
+    Recover("in the middle of");
     return true;
   }
   // A call that waits for a compaction gives up if the disk stays full.
@@ -325,6 +361,15 @@ void EmbeddedSite::End() {
   EndWithRepairs(&run_, truth_, disk_, kStoreDirectory, crashes);
 }
 
+void SimulateOnOneHost(Run* run, const std::function<void()>& body) {
+  auto* const world = new SimWorld();  // outlives the host's threads
+  const SimHostOptions host = {.seed = run->random().Next(),
+                               .preempt_one_in = run->AnyOf({0U, 100U, 2000U})};
+  if (!RunOnSimHost(world, host, std::chrono::hours(2), body)) {
+    run->Fail("a call hangs");
+  }
+}
+
 }  // namespace
 
 Duration DrawClockError(Run* run) {
@@ -341,16 +386,25 @@ Topics EmbeddedTopics() {
 }
 
 void SimulateEmbedded(Run* run) {
-  auto* const world = new SimWorld();  // outlives the host's threads
-  const SimHostOptions host = {.seed = run->random().Next(),
-                               .preempt_one_in = run->AnyOf({0U, 100U, 2000U})};
-  const bool ended = RunOnSimHost(world, host, std::chrono::hours(2), [&] {
+  SimulateOnOneHost(run, [run] {
     Truth truth;
     EmbeddedSite site(run, &truth);
     Workload({.run = run, .site = &site, .truth = &truth}).Work();
     site.End();
   });
-  if (!ended) run->Fail("a call hangs");
+}
+
+Topics CrashesTopics() {
+  return TopicsOf({Topic::kTransaction, Topic::kTtl, Topic::kLease,
+                   Topic::kAuthor, Topic::kCompaction, Topic::kCompression});
+}
+
+void SimulateCrashes(Run* run) {
+  SimulateOnOneHost(run, [run] {
+    Truth truth;
+    EmbeddedSite site(run, &truth, std::chrono::microseconds(500));
+    Workload({.run = run, .site = &site, .truth = &truth}).WorkWithCrashes();
+  });
 }
 
 }  // namespace strata::whole

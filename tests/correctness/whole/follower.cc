@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <ranges>
 #include <utility>
 
 #include "engine/history/keep_requests.h"
@@ -34,10 +35,14 @@ StatusOr<std::vector<Commit>> ReadCommits(Db* db, Revision after) {
 }
 
 std::string Describe(const Commit& commit) {
+  constexpr size_t kNamedMax = 40;
   std::string text = Text("revision ", commit.revision, " by '", commit.by,
                           "' as '", commit.user, "':");
-  for (const Version& change : commit.changes) text += Text(" ", change);
-  return text;
+  for (const Version& change : commit.changes | std::views::take(kNamedMax)) {
+    text += Text(" ", change);
+  }
+  if (commit.changes.size() <= kNamedMax) return text;
+  return Text(text, " and ", commit.changes.size() - kNamedMax, " more");
 }
 
 // Checks that a change continues from its key's previous version in the model,

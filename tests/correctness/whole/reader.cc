@@ -191,7 +191,7 @@ void Reader::CheckState(const Listing& got, const Selection& selection,
   }
   for (const auto& [name, key] : truth_.keys()) {
     if (selection.Contains(name) && !IsInGap(name, got.gaps, needed) &&
-        Named(got.versions, name) == nullptr) {
+        !std::ranges::binary_search(got.versions, name, {}, &Version::key)) {
       CheckVersion(nullptr, name, revision);
     }
   }

@@ -36,6 +36,8 @@ class Reader {
   void Watch();
   // Reads each key's history, and each folder at some revisions.
   void ReadAll();
+  void View(const Selection& selection, Revision revision);
+  void WatchAfter(Revision after);
 
   Selection AnyFolder();
   // A key that the truth knows.
@@ -67,7 +69,6 @@ class Reader {
   // reader.cc: the state at one revision.
   void Get(const std::string& key, Revision revision);
   void Range(const Selection& selection, Revision revision);
-  void View(const Selection& selection, Revision revision);
   void ViewAtTime(const Selection& selection);
   void Diff(const Selection& selection, Revision from, Revision to);
   void ListRules();

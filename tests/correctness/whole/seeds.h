@@ -10,7 +10,7 @@ namespace strata::whole {
 
 struct SiteKind {
   Topics possible;
-  // Runs the workload, and then checks a copy of the store. A failed check
+  // Runs the workload, and may then check a copy of the store. A failed check
   // exits the process.
   std::function<void(Run*)> run;
 };

@@ -29,16 +29,24 @@ class Site {
     uint64_t keys = 0;          // in kLimitedFolder; 0: any number
   };
 
+  struct Crash {
+    std::string_view during;  // names the work in the trace
+    bool is_kill = false;     // otherwise it is a power loss
+    // It comes within this many operations of the disk.
+    uint64_t operations = 1;
+  };
+
   virtual ~Site() = default;
 
-  // The result is valid until the next call of Disturb, Excuses or Settle, each
-  // of which may reopen the store.
+  // The result is valid until the next call of Disturb, CrashDuring, Excuses or
+  // Settle, each of which may reopen the store.
   virtual Db* db() = 0;
   // The user whom db() logs in as; empty if the store has no users.
   virtual std::string user() const { return ""; }
   // REQUIRES: !user().empty()
   virtual Db* guest() { return nullptr; }
   virtual Limits limits() const { return {}; }
+  virtual bool has_exclusive_transactions() const { return false; }
 
   // Whether a file of the store has these bytes. A site that cannot look says
   // no.
@@ -46,6 +54,12 @@ class Site {
 
   // Is called between two steps of the workload, and may inject a fault.
   virtual void Disturb() {}
+  // Runs `work`, and crashes during it, during the flush of its writes, or at
+  // least after that. A site that cannot time a crash only runs it.
+  virtual void CrashDuring(const Crash& /*crash*/,
+                           const std::function<void()>& work) {
+    work();
+  }
   // Lets time pass. A site on the real clock may wait for less.
   virtual void Pause(Duration duration) { SleepFor(duration); }
   // Returns whether a fault explains the error. If so, it also restores the

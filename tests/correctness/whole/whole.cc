@@ -8,5 +8,6 @@ int main(int argc, char** argv) {
   return whole::RunSeeds(
       argc, argv,
       {{"embedded", {whole::EmbeddedTopics(), whole::SimulateEmbedded}},
+       {"crashes", {whole::CrashesTopics(), whole::SimulateCrashes}},
        {"cluster", {whole::ClusterTopics(), whole::SimulateCluster}}});
 }

@@ -7,6 +7,8 @@ import unittest
 WHOLE = os.path.abspath(sys.argv.pop(1))
 # These are enough to reach every pair of features and faults.
 SEEDS = {"embedded": 150, "cluster": 80}
+CRASH_SEEDS = 16
+LONG_WRITES = ("contended transactions", "exclusive transactions", "a large batch", "a large delete", "a sorted load")
 
 
 def run(*arguments: str) -> subprocess.CompletedProcess[str]:
@@ -26,6 +28,13 @@ class WholeTest(unittest.TestCase):
             with self.subTest(site):
                 done = run(site, f"--seeds={seeds}", "--all-pairs")
                 self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_each_long_write_survives_crashes_in_its_middle(self) -> None:
+        done = run("crashes", f"--seeds={CRASH_SEEDS}", "--trace")
+        self.assertEqual(done.returncode, 0, done.stdout[-10_000:] + done.stderr)
+        wanted = {f"{fault} in the middle of {write}" for fault in ("a kill", "a power loss") for write in LONG_WRITES}
+        wanted |= {"in the flush of a large batch", "in the flush of a large delete"}
+        self.assertEqual({crash for crash in wanted if crash not in done.stdout}, set(), "these are not reached")
 
     def test_a_seed_repeats_its_run(self) -> None:
         for site in SEEDS:

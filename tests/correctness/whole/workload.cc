@@ -34,6 +34,8 @@ Workload::Workload(const Scene& scene)
       {&Workload::CompareAndSwap, 3, Topic::kTransaction},
       {&Workload::Move, 3, Topic::kTransaction},
       {&Workload::Update, 3, Topic::kTransaction},
+      {&Workload::Walk, 2, Topic::kTransaction},
+      {&Workload::MeetPhantom, 1, Topic::kTransaction},
       {&Workload::PutAsGuest, 4, Topic::kUser},
       {&Workload::ChangeLease, 4, Topic::kLease},
       {&Workload::UseLock, 3, Topic::kLock},
@@ -104,9 +106,14 @@ void Workload::Pause() {
   scene_.site->Pause(run_.Between(microseconds(100), most));
 }
 
+// The prefix of the keys that AnyKey draws in one folder.
+std::string Workload::AnyKeyPrefix() {
+  return Text(kFolders[random_.Below(kFolders.size())], "k");
+}
+
 std::string Workload::AnyKey() {
-  const std::string_view folder = kFolders[random_.Below(kFolders.size())];
-  return Text(folder, "k", random_.Below(keys_per_folder_));
+  const std::string prefix = AnyKeyPrefix();
+  return Text(prefix, random_.Below(keys_per_folder_));
 }
 
 // Most values are unique, and compress. Some are repeated, and a few are larger
@@ -178,11 +185,13 @@ void Workload::DeleteSome() {
 
 void Workload::DeleteKeys(const Selection& selection) {
   const std::string end = selection.end();
+  const bool by_bounds = random_.OneIn(2);
   Send({.what = Text("delete ", selection),
         .send = [&](Db* db) -> StatusOr<Done> {
           ASSIGN_OR_RETURN(
               const DeleteRangeResult result,
-              selection.is_prefix
+              by_bounds ? db->DeleteWithin({.begin = selection.key, .end = end})
+              : selection.is_prefix
                   ? db->DeleteRange({.range = {selection.key, end}})
                   : db->Delete(selection.key));
           return Done{result.revision, result.deleted > 0};
@@ -200,10 +209,17 @@ void Workload::DeleteKeys(const Selection& selection) {
 // The keys are in random order, and only some have a TTL.
 void Workload::WriteMany() {
   Puts puts;
-  WriteBatch batch;
   for (uint64_t left = random_.Between(2, 16); left > 0; --left) {
     Put put = random_.OneIn(6) ? Put{.key = AnyKey()} : AnyPut();
     if (std::ranges::count(puts, put.key, &Put::key) > 0) continue;
+    puts.push_back(std::move(put));
+  }
+  WriteAll(puts);
+}
+
+void Workload::WriteAll(const Puts& puts) {
+  WriteBatch batch;
+  for (const Put& put : puts) {
     if (!put.value) {
       batch.Delete(put.key);
     } else if (put.ttl) {
@@ -211,7 +227,6 @@ void Workload::WriteMany() {
     } else {
       batch.Put(put.key, *put.value, put.lease);
     }
-    puts.push_back(std::move(put));
   }
   Send({.what = Text("write a batch of ", puts.size()),
         .send = [&](Db* db) -> StatusOr<Done> {
@@ -247,31 +262,45 @@ void Workload::CompareAndSwap() {
             }});
 }
 
-// A transaction that reads a key, and moves its value to another.
+// A transaction that reads a key, and moves its value to another. A site that
+// has no exclusive transactions must refuse one, and not call its function.
 void Workload::Move() {
   const std::string from = AnyKey();
   const std::string to = AnyKey();
   if (from == to) return;
   bool found = false;
+  bool exclusive = random_.OneIn(3);
+  int calls = 0;
   const auto body = [&](Transaction& txn) -> Status {
+    if (++calls > 1 && exclusive) run_.Fail("an exclusive move is repeated");
     ASSIGN_OR_RETURN(const auto record, txn.Get(from));
     found = record.has_value();
     if (found) txn.Put(to, (*record)->value);
     if (found) txn.Delete(from);
     return Status::Ok();
   };
-  Send({.what = Text("move ", from, " to ", to),
-        .send = [&](Db* db) -> StatusOr<Done> {
-          ASSIGN_OR_RETURN(const Revision revision, Transact(db, body));
-          return Done{revision, found};
-        },
-        .effect =
-            [&](Revision at) {
-              const Version* const moved = truth_.At(from, at);
-              if (moved == nullptr) return Puts{};
-              return Puts{{.key = to, .value = moved->value}, {.key = from}};
-            },
-        .operations = 2});
+  if (exclusive && !scene_.site->has_exclusive_transactions()) {
+    const Status refusal =
+        Transact(scene_.site->db(), body, {.exclusive = true}).status();
+    if (refusal.code() != Code::kUnimplemented || calls > 0) {
+      run_.Fail("an exclusive move is not refused: ", refusal);
+    }
+    exclusive = false;
+  }
+  Send(
+      {.what = Text("move ", from, " to ", to, exclusive ? " exclusively" : ""),
+       .send = [&](Db* db) -> StatusOr<Done> {
+         ASSIGN_OR_RETURN(const Revision revision,
+                          Transact(db, body, {.exclusive = exclusive}));
+         return Done{revision, found};
+       },
+       .effect =
+           [&](Revision at) {
+             const Version* const moved = truth_.At(from, at);
+             if (moved == nullptr) return Puts{};
+             return Puts{{.key = to, .value = moved->value}, {.key = from}};
+           },
+       .operations = 2});
 }
 
 // Calls Db::Update or Db::Increment. Both must keep the key's lease and its
@@ -336,14 +365,15 @@ void Workload::Send(const Request& request) {
   }
 }
 
-bool Workload::IsCommitOf(const Puts& puts, const Commit& commit,
+bool Workload::IsCommitOf(std::span<const Put> puts, const Commit& commit,
                           Timestamp began) const {
+  std::map<std::string_view, const Version*> by_key;
+  for (const Version& change : commit.changes) by_key[change.key] = &change;
   size_t changes = 0;
   for (const Put& put : puts) {
     if (!put.value && truth_.Current(put.key) == nullptr) continue;
-    const auto change =
-        std::ranges::find(commit.changes, put.key, &Version::key);
-    if (change == commit.changes.end() || !IsVersionOf(put, *change, began)) {
+    const auto change = by_key.find(put.key);
+    if (change == by_key.end() || !IsVersionOf(put, *change->second, began)) {
       return false;
     }
     ++changes;

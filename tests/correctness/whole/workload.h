@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,9 @@ class Workload {
 
   // Makes as many calls as the seed says, and then reads all that is stored.
   void Work();
+  // Makes each kind of write that takes long, with a crash in its middle.
+  // REQUIRES: the site implements CrashDuring, and has no limits
+  void WorkWithCrashes();
 
  private:
   // One key's part of a write.
@@ -52,6 +56,11 @@ class Workload {
     size_t operations = 1;
     bool as_guest = false;
   };
+  // One move of an iterator, and the write that follows it.
+  struct Stride {
+    bool reverse = false;
+    Put put = {};
+  };
   struct Holder {
     std::unique_ptr<Session> session;
     std::unique_ptr<NamedLock> lock;
@@ -65,6 +74,7 @@ class Workload {
   // workload.cc: the choice of the next call, and the plain writes.
   void Step();
   void Pause();
+  std::string AnyKeyPrefix();
   std::string AnyKey();
   std::string NewValue();
   std::string AnyAuthor();
@@ -74,6 +84,7 @@ class Workload {
   void DeleteSome();
   void DeleteKeys(const Selection& selection);
   void WriteMany();
+  void WriteAll(const Puts& puts);
   void CompareAndSwap();
   void Move();
   void Update();
@@ -81,12 +92,25 @@ class Workload {
   void ReadPast() { reader_.ReadPast(); }
   void Watch() { reader_.Watch(); }
   void Send(const Request& request);
-  bool IsCommitOf(const Puts& puts, const Commit& commit,
+  bool IsCommitOf(std::span<const Put> puts, const Commit& commit,
                   Timestamp began) const;
   bool IsVersionOf(const Put& put, const Version& version,
                    Timestamp began) const;
   void CheckWriteRefusal(const Status& error, const Request& request);
   bool MayBeOverLimit(const Status& error) const;
+
+  // transactions.cc
+  void Walk();
+  Puts WalkModel(const std::string& prefix, const std::vector<Stride>& strides,
+                 Revision revision) const;
+  void MeetPhantom();
+
+  // crashes.cc
+  void Crash(const Site::Crash& crash, const std::function<void()>& work);
+  uint64_t LargeKeysStored() const;
+  void WriteLargeBatch();
+  void DeleteLargeRange();
+  void LoadSorted(bool crash_is_kill);
 
   // upkeep.cc: leases, locks, and the calls that discard history.
   void ChangeLease();
