@@ -710,8 +710,7 @@ std::string DescribeEmbeddedSuite(const WorkloadSpec& spec,
   return Format(
       "{} keys of {}, values of {}, {}; batches of {}; means for each key or "
       "seek; only create and the -sync rows sync each write, and the other "
-      "puts "
-      "include Open and Close",
+      "puts include Open and Close",
       FormatNumber(static_cast<double>(spec.keys)), FormatBytes(spec.key_bytes),
       FormatBytes(spec.value_bytes),
       suite.json_values ? "JSON"

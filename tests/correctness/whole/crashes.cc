@@ -1,6 +1,7 @@
 // The workload's writes that take long, each with a crash in its middle.
 
 #include <algorithm>
+#include <memory>
 #include <span>
 #include <utility>
 
@@ -12,13 +13,14 @@
 namespace strata::whole {
 namespace {
 
-// A batch or a range delete of this many keys is above the size from which the
-// engine treats it as large.
+// A range delete of this many keys is lazy; see engine/store/write_cost.h.
 constexpr uint64_t kLargeKeys = 4500;
 constexpr char kLargeFolder[] = "f/";
-// A load of this size writes the files directly.
-constexpr uint64_t kLoadedKeys = 6000;
-constexpr uint64_t kLoadedValueBytes = 100;
+// A batch of this size fills more than one delta; see the same file.
+constexpr uint64_t kBatchKeys = 10'000;
+constexpr uint64_t kBatchKeyPadding = 900;
+// Finish writes most of such a load directly; see library/db/bulk_loader.cc.
+constexpr uint64_t kLoadedKeys = 7000;
 constexpr char kLoadedFolder[] = "g/";
 
 // The keys sort as their numbers do.
@@ -30,34 +32,37 @@ std::string NumberedKey(std::string_view folder, uint64_t number) {
 
 // Four consecutive seeds have both faults, both early and late.
 void Workload::WorkWithCrashes() {
+  const auto crash_during = [&](const Site::Crash& crash, const auto& work) {
+    Survive([&] { scene_.site->CrashDuring(crash, work); });
+  };
   if (run_.Has(Topic::kLease)) GrantLease();
-  const bool kills = run_.seed() % 2 == 0;
   for (const bool exclusive : {false, true}) {
-    for (const bool kills_now : {kills, !kills, false}) {
-      Crash({exclusive ? "exclusive transactions" : "contended transactions",
-             kills_now, 60},
-            [&] { RunBank(scene_, exclusive); });
+    const char* const name =
+        exclusive ? "exclusive transactions" : "contended transactions";
+    for (const bool kills : {true, false, false}) {
+      crash_during({name, kills, 60}, [&] { RunBank(scene_, exclusive); });
     }
   }
+  const bool kills = run_.seed() % 2 == 0;
   // A write makes a few operations in the log, and then more for its flush.
   const uint64_t operations = run_.seed() / 2 % 2 == 0 ? 2 : 20;
-  Crash({"a large batch", kills, operations}, [&] { WriteLargeBatch(); });
   for (const bool kills_now : {kills, !kills}) {
-    while (LargeKeysStored() < kLargeKeys) WriteLargeBatch();
-    Crash({"a large delete", kills_now, operations},
-          [&] { DeleteLargeRange(); });
+    while (LargeKeysStored() < kLargeKeys) WriteLargeBatch(kLargeKeys + 300, 0);
+    crash_during({"a large delete", kills_now, operations},
+                 [&] { DeleteLargeRange(); });
   }
-  Crash({"a sorted load", kills, 3 * operations}, [&] { LoadSorted(kills); });
+  Survive([&] { LoadSorted({"a sorted load", kills, operations + 8}); });
+  crash_during({"a large batch", kills, operations},
+               [&] { WriteLargeBatch(kBatchKeys, kBatchKeyPadding); });
 }
 
-// Other calls come before the crash, so that it meets their state. The new
+// Other calls come before the crash, so that it meets their state. The reopened
 // store must then have the same keys and changes as the model.
-void Workload::Crash(const Site::Crash& crash,
-                     const std::function<void()>& work) {
+void Workload::Survive(const std::function<void()>& crash) {
   for (uint64_t steps = random_.Below(4); steps > 0; --steps) Step();
   Follow(scene_);
   const Revision before = truth_.revision();
-  scene_.site->CrashDuring(crash, work);
+  crash();
   Follow(scene_);
   reader_.View({}, truth_.revision());
   reader_.WatchAfter(before);
@@ -70,15 +75,15 @@ uint64_t Workload::LargeKeysStored() const {
   });
 }
 
-// The keys are not in order. Some have a lease or a TTL, and some are deleted.
-// More than kLargeKeys have neither, so that they stay.
-void Workload::WriteLargeBatch() {
-  constexpr uint64_t kKeys = kLargeKeys + 300;
-  constexpr uint64_t kStride = 1009;  // a prime that does not divide kKeys
+// The keys are not in order. Fewer than one in 25 have a lease or a TTL, or are
+// deleted.
+void Workload::WriteLargeBatch(uint64_t keys, uint64_t padding) {
+  constexpr uint64_t kStride = 1009;  // a prime that does not divide `keys`
   Puts puts;
-  for (uint64_t i = 0; i < kKeys; ++i) {
+  for (uint64_t i = 0; i < keys; ++i) {
     Put put = i % 40 == 0 ? AnyPut() : Put{.value = Text(++values_)};
-    put.key = NumberedKey(kLargeFolder, i * kStride % kKeys);
+    put.key =
+        NumberedKey(kLargeFolder, i * kStride % keys).append(padding, '.');
     if (i % 100 == 1) put.value.reset();
     if (truth_.LeaseMayHaveEnded(put.lease)) put.lease = {};
     puts.push_back(std::move(put));
@@ -143,30 +148,26 @@ void Workload::DeleteLargeRange() {
 
 // Each revision of the load must continue where the last one has ended. After a
 // kill the store must have all that the loader has counted as written.
-void Workload::LoadSorted(bool crash_is_kill) {
-  Puts puts;
-  for (uint64_t i = 0; i < kLoadedKeys; ++i) {
-    std::string value = Text("loaded", i, " ");
-    value.resize(kLoadedValueBytes, 'x');
-    puts.push_back({NumberedKey(kLoadedFolder, i), std::move(value)});
-  }
+void Workload::LoadSorted(const Site::Crash& crash) {
+  run_.Trace("load ", kLoadedKeys, " keys");
   Intent intent = {.began = run_.Now(), .in_parts = true};
-  run_.Trace("load ", puts.size(), " keys");
-  Status status;
+  Puts puts;
+  auto loader = std::make_unique<BulkLoader>(scene_.site->db());
+  for (uint64_t i = 0; i < kLoadedKeys; ++i) {
+    puts.push_back({NumberedKey(kLoadedFolder, i), Text("loaded", i)});
+    const Status added = loader->Put(puts.back().key, *puts.back().value);
+    if (!added.ok()) run_.Fail("the load fails: ", added);
+  }
   uint64_t promised = 0;
-  {
-    BulkLoader loader(scene_.site->db());
-    for (const Put& put : puts) {
-      if (!loader.Put(put.key, *put.value).ok()) break;
+  scene_.site->CrashDuring(crash, [&] {
+    const Status finished = loader->Finish().status();
+    if (crash.is_kill) promised = loader->written();
+    if (finished.ok()) promised = puts.size();
+    loader = nullptr;
+    if (!finished.ok() && !scene_.Excuses(finished)) {
+      run_.Fail("the load does not finish: ", finished);
     }
-    status = loader.Finish().status();
-    if (crash_is_kill) promised = loader.written();
-  }
-  if (status.ok()) {
-    promised = puts.size();
-  } else if (!scene_.Excuses(status)) {
-    run_.Fail("the load fails: ", status);
-  }
+  });
   std::span<const Put> rest = puts;
   intent.explains = [&](const Commit& commit) {
     const size_t count = std::min(commit.changes.size(), rest.size());

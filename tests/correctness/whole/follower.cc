@@ -35,7 +35,7 @@ StatusOr<std::vector<Commit>> ReadCommits(Db* db, Revision after) {
 }
 
 std::string Describe(const Commit& commit) {
-  constexpr size_t kNamedMax = 40;
+  constexpr size_t kNamedMax = 20;
   std::string text = Text("revision ", commit.revision, " by '", commit.by,
                           "' as '", commit.user, "':");
   for (const Version& change : commit.changes | std::views::take(kNamedMax)) {

@@ -106,11 +106,11 @@ class Workload {
   void MeetPhantom();
 
   // crashes.cc
-  void Crash(const Site::Crash& crash, const std::function<void()>& work);
+  void Survive(const std::function<void()>& crash);
   uint64_t LargeKeysStored() const;
-  void WriteLargeBatch();
+  void WriteLargeBatch(uint64_t keys, uint64_t padding);
   void DeleteLargeRange();
-  void LoadSorted(bool crash_is_kill);
+  void LoadSorted(const Site::Crash& crash);
 
   // upkeep.cc: leases, locks, and the calls that discard history.
   void ChangeLease();
