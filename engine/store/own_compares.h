@@ -25,4 +25,13 @@ inline Compare AtLeast(CompareTarget target, KeyRange range, int64_t number) {
           .number = number - 1};
 }
 
+// An ordinary compare. With a count of the keys it shows that a range is as it
+// was at `revision`.
+inline Compare HasNoPutAfter(KeyRange range, Revision revision) {
+  return {.range = range,
+          .result = CompareResult::kLess,
+          .target = CompareTarget::kMod,
+          .number = revision.value() + 1};
+}
+
 }  // namespace strata::engine

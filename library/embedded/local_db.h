@@ -25,7 +25,7 @@ class LocalDb final : public NodeDb {
       : NodeDb(WithDefaultLimits(std::move(options))) {}
   ~LocalDb() override { Stop().IgnoreError(); }
 
-  // With a hook, only WriteGroup may write.
+  // With a hook, only WriteGroup and CommitGroup may write.
   Status Start(const std::string& directory, node::ApplyHook* hook = nullptr);
   Status Close() override;
   // Close, for a caller that is not a callback.

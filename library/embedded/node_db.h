@@ -125,6 +125,21 @@ class NodeDb : public StoreDb<NodeDb>, public api::LocalStore {
   // ApplyHook. REQUIRES: not replicated, and not called from a callback
   void WriteGroup(std::span<GroupedWrite> writes);
 
+  struct GroupedCommit {
+    uint64_t call = 0;  // see PlainWrite::set_call
+    std::string_view by = {};
+    bool sync = true;
+    bool etcd_quota = false;
+    bool may_propose = false;  // by itself, if Node::WriteNow declines it
+    Commit commit = {};
+    std::optional<node::PlainWrite> write = std::nullopt;  // of commit.ops
+    Addition addition = {};                                // if it has none
+    // As of TryCommit; unset if it was declined. Only the hook gets a sum.
+    std::optional<StatusOr<std::optional<WriteResult>>> outcome = std::nullopt;
+  };
+  // The same for commits and additions, each of which sees the earlier ones.
+  void CommitGroup(std::span<GroupedCommit> group);
+
  protected:
   // Refuses new calls and waits for the others. Call once, before the node is
   // stopped.
@@ -200,8 +215,15 @@ class NodeDb : public StoreDb<NodeDb>, public api::LocalStore {
   // Node::WriteNow as a job.
   std::optional<StatusOr<node::PlainWrite::Result>> WriteNow(
       const node::PlainWrite& write, std::optional<bool> sync = std::nullopt);
+  // These two are parts of a job. Nullopt if Node::WriteNow declines.
+  std::optional<StatusOr<std::optional<WriteResult>>> CommitNow(
+      const Commit& commit, const node::PlainWrite& write, node::SyncTime sync);
+  StatusOr<std::optional<int64_t>> AddNow(const Addition& addition,
+                                          std::string_view by, uint64_t call,
+                                          node::SyncTime sync);
   StatusOr<std::optional<WriteResult>> ProposeCommit(
-      const Commit& commit, const api::TakenAuthor& author);
+      const Commit& commit, std::string_view by, uint64_t call = 0,
+      std::optional<bool> sync = std::nullopt);
   // Checks the quota and proposes.
   StatusOr<node::ApplyResult> Write(etcdserverpb::InternalRaftRequest* request,
                                     const node::WriteTerms& terms = {});

@@ -132,6 +132,14 @@ class StoreDb : public Db {
   auto ReadKeyless(const Body& body) const {
     return Read([&] { return derived().BeforeKeylessRead(); }, body);
   }
+  // As api::LocalStore::ReadAt.
+  StatusOr<std::optional<Record>> ReadKeyAt(std::string_view key,
+                                            Revision* at) const {
+    return ReadKey(key, *at, [&](HeldStore store) {
+      if (*at == Revision()) *at = store->revision();
+      return ReadUncompactedRecord(*store, key, *at);
+    });
+  }
 
   // The hooks that `Derived` may replace. They run inside a Call, so Close
   // waits for them. The first three wait until the store may be read: until it

@@ -1,4 +1,5 @@
 // NodeDb as an api::LocalStore.
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <vector>
@@ -45,78 +46,72 @@ Committed FailureOf(const Status& checked) {
   return checked;
 }
 
-std::vector<KeyRange> KeysReadBy(const api::LocalStore::Commit& commit) {
-  std::vector<KeyRange> keys(std::from_range, commit.reads.ranges);
-  for (const auto& read : commit.reads.keys) keys.push_back({.key = read.key});
-  for (const auto compares : {commit.required, commit.reads.compares}) {
-    for (const Compare& compare : compares) keys.push_back(compare.range);
-  }
-  return keys;
+uint64_t BytesOf(const api::LocalStore::Addition& addition) {
+  return addition.key.size() + kCounterBytesMax;
 }
 
 }  // namespace
 
 StatusOr<std::optional<Record>> NodeDb::ReadAt(std::string_view key,
                                                Revision* at) {
-  return ReadKey(key, *at, [&](HeldStore store) {
-    if (*at == Revision()) *at = store->revision();
-    return ReadUncompactedRecord(*store, key, *at);
-  });
+  return ReadKeyAt(key, at);
+}
+
+std::optional<Committed> NodeDb::CommitNow(const Commit& commit,
+                                           const node::PlainWrite& write,
+                                           node::SyncTime sync) {
+  if (const Status checked = CheckCommit(*keyspace_, commit); !checked.ok())
+    return FailureOf(checked);
+  const auto written = commit.ops.empty()
+                           ? node::PlainWrite::Result{keyspace_->written()}
+                           : node_->WriteNow(write, sync);
+  if (!written.has_value()) return std::nullopt;
+  committer_->Release(commit.exclusive);
+  if (!written->ok()) return Committed(written->status());
+  const auto [revision, changed] = **written;
+  if (commit.on_applied != nullptr) commit.on_applied(revision);
+  return Committed(std::optional(WriteResult{revision, changed == 0}));
 }
 
 Committed NodeDb::TryCommit(const Commit& commit) {
   const Call call(calls());
   if (call.refused()) return StoreClosedError();
   RETURN_IF_ERROR(CheckPlainLimits(commit.writes, commit.ops, options_));
-  for (const Compare& required : commit.required) {
-    if (required.range.key.empty()) return errors::EmptyKey();
-  }
+  RETURN_IF_ERROR(commit.Check());
   const api::TakenAuthor author;
   const auto write = node::PlainWrite::Batch(commit.ops, author.name());
   std::optional<Committed> outcome;
   const auto job = [&](node::SyncTime sync) {
-    if (const Status checked = CheckCommit(*keyspace_, commit); !checked.ok()) {
-      outcome = FailureOf(checked);
-      return outcome->ok() ? Next::kComesBack : Next::kReturns;
-    }
-    const auto written = commit.ops.empty()
-                             ? node::PlainWrite::Result{keyspace_->written()}
-                             : node_->WriteNow(write, sync);
-    if (!written.has_value()) return Next::kReturns;
-    committer_->Release(commit.exclusive);
-    if (!written->ok()) {
-      outcome = written->status();
-      return Next::kReturns;
-    }
-    const auto [revision, changed] = **written;
-    outcome = std::optional(WriteResult{revision, changed == 0});
-    if (commit.on_applied != nullptr) commit.on_applied(revision);
-    return Next::kReturns;
+    outcome = CommitNow(commit, write, sync);
+    const bool conflicts = outcome && outcome->ok() && !(*outcome)->has_value();
+    return conflicts ? Next::kComesBack : Next::kReturns;
   };
   if (write.is_plain() && !expirer_->IsBehind()) {
     RETURN_IF_ERROR(RunJob({.sync = Syncs(), .holder = commit.exclusive},
                            write.quota_cost(), commit.ops.size(), job));
   }
-  if (!outcome.has_value()) return ProposeCommit(commit, author);
+  if (!outcome.has_value()) return ProposeCommit(commit, author.name());
   if (!outcome->ok()) return ExplainFullDisk(outcome->status());
   return *std::move(outcome);
 }
 
 // For a store with users, limits on prefixes, an alarm or overdue keys.
-Committed NodeDb::ProposeCommit(const Commit& commit,
-                                const api::TakenAuthor& author) {
+Committed NodeDb::ProposeCommit(const Commit& commit, std::string_view by,
+                                uint64_t call, std::optional<bool> sync) {
   etcdserverpb::InternalRaftRequest proposal;
   node::ToProto(api::TxnOf(commit.ops), proposal.mutable_txn());
-  author.SetIn(proposal.mutable_txn());
+  proposal.set_id(call);
+  if (!by.empty()) proposal.mutable_txn()->set_strata_by(std::string(by));
   RETURN_IF_ERROR(node::CheckTxn(proposal.txn(), INT64_MAX));
   if (commit.exclusive == 0 && expirer_->IsBehind()) {
-    RETURN_IF_ERROR(AwaitExpiry(KeysReadBy(commit), /*local=*/false));
+    RETURN_IF_ERROR(AwaitExpiry(commit.KeysRead(), /*local=*/false));
   }
   Status checked;
   const std::function<Status()> condition = [&] {
     return checked = CheckCommit(*keyspace_, commit);
   };
-  const auto applied = Write(&proposal, {.condition = &condition,
+  const auto applied = Write(&proposal, {.sync = sync,
+                                         .condition = &condition,
                                          .passes_hold = commit.exclusive != 0});
   if (!checked.ok()) return FailureOf(checked);
   if (!applied.ok()) return NameLimit(applied.status(), proposal, options_);
@@ -125,50 +120,101 @@ Committed NodeDb::ProposeCommit(const Commit& commit,
       WriteResult{result.revision, !engine::HasChanged(result)});
 }
 
+StatusOr<std::optional<int64_t>> NodeDb::AddNow(const Addition& addition,
+                                                std::string_view by,
+                                                uint64_t call,
+                                                node::SyncTime sync) {
+  keyspace_->CountRanges(1);
+  ASSIGN_OR_RETURN(const engine::KeyCopy now,
+                   engine::ReadKeyCopy(*keyspace_, addition.key, Revision(),
+                                       std::nullopt, keyspace_->written()));
+  const bool exists = now.bytes != nullptr;
+  ASSIGN_OR_RETURN(
+      const int64_t number,
+      api::AddToCounter(addition.name,
+                        exists ? std::optional(now.kv.value) : std::nullopt,
+                        addition.delta));
+  std::array<char, kCounterBytesMax> text;
+  const char* const end = std::to_chars(text.begin(), text.end(), number).ptr;
+  // A put that keeps nothing is quicker.
+  const bool keeps = exists && (now.kv.lease != LeaseId() ||
+                                node_->store()->deadlines()->count() > 0);
+  node::PlainWrite write(
+      PutRequest{.key = addition.key,
+                 .value = {text.data(), end},
+                 .ignore_lease = keeps,
+                 .ttl = exists ? std::nullopt : addition.ttl},
+      by);
+  write.set_call(call);
+  const auto written =
+      write.is_plain() ? node_->WriteNow(write, sync) : std::nullopt;
+  if (!written.has_value()) return std::optional<int64_t>();
+  if (!written->ok()) return written->status();
+  return std::optional(number);
+}
+
 StatusOr<std::optional<int64_t>> NodeDb::TryAdd(const Addition& addition) {
   const Call call(calls());
   if (call.refused()) return StoreClosedError();
   if (addition.key.empty()) return errors::EmptyKey();
   const api::TakenAuthor author;
-  std::optional<int64_t> sum;
-  const auto add = [&](node::SyncTime sync) -> Status {
-    keyspace_->CountRanges(1);
-    ASSIGN_OR_RETURN(const engine::KeyCopy now,
-                     engine::ReadKeyCopy(*keyspace_, addition.key, Revision(),
-                                         std::nullopt, keyspace_->written()));
-    const bool exists = now.bytes != nullptr;
-    ASSIGN_OR_RETURN(
-        const int64_t number,
-        api::AddToCounter(addition.name,
-                          exists ? std::optional(now.kv.value) : std::nullopt,
-                          addition.delta));
-    std::array<char, kCounterBytesMax> text;
-    const char* const end = std::to_chars(text.begin(), text.end(), number).ptr;
-    // A put that keeps nothing is quicker.
-    const bool keeps = exists && (now.kv.lease != LeaseId() ||
-                                  node_->store()->deadlines()->count() > 0);
-    const node::PlainWrite write(
-        PutRequest{.key = addition.key,
-                   .value = {text.data(), end},
-                   .ignore_lease = keeps,
-                   .ttl = exists ? std::nullopt : addition.ttl},
-        author.name());
-    const auto written =
-        write.is_plain() ? node_->WriteNow(write, sync) : std::nullopt;
-    if (!written.has_value()) return Status::Ok();
-    sum = number;
-    return written->status();
-  };
+  StatusOr<std::optional<int64_t>> sum = std::optional<int64_t>();
   if (expirer_->IsBehind()) return sum;
-  Status added;
-  const uint64_t bytes = addition.key.size() + kCounterBytesMax;
+  const uint64_t bytes = BytesOf(addition);
   RETURN_IF_ERROR(RunJob({.sync = Syncs()}, node::kPutOverhead + bytes, bytes,
                          [&](node::SyncTime sync) {
-                           added = add(sync);
+                           sum = AddNow(addition, author.name(), 0, sync);
                            return Next::kReturns;
                          }));
-  if (!added.ok()) return ExplainFullDisk(added);
+  if (!sum.ok()) return ExplainFullDisk(sum.status());
   return sum;
+}
+
+void NodeDb::CommitGroup(std::span<GroupedCommit> group) {
+  const Call call(calls());
+  uint64_t all_bytes = 0;
+  for (GroupedCommit& one : group) {
+    if (one.write) one.write->set_call(one.call);
+    const uint64_t bytes =
+        one.write ? one.write->body_bytes() : BytesOf(one.addition);
+    const uint64_t cost =
+        one.write ? one.write->quota_cost() : node::kPutOverhead + bytes;
+    Status fits = call.refused() ? StoreClosedError()
+                                 : CheckQuota(cost, bytes, one.etcd_quota);
+    if (!fits.ok()) one.outcome.emplace(std::move(fits));
+    all_bytes += bytes;
+  }
+  if (call.refused()) return;
+  const auto job = [&](node::SyncTime sync) {
+    for (GroupedCommit& one : group) {
+      if (one.outcome.has_value() || expirer_->IsBehind()) continue;
+      if (one.write.has_value()) {
+        if (one.write->is_plain())
+          one.outcome = CommitNow(one.commit, *one.write, sync);
+      } else if (const auto sum = AddNow(one.addition, one.by, one.call, sync);
+                 !sum.ok()) {
+        one.outcome.emplace(sum.status());
+      } else if (sum->has_value()) {
+        one.outcome.emplace(std::optional(WriteResult()));
+      }
+    }
+    return Next::kReturns;
+  };
+  // The quota is checked, and max_request_bytes does not limit a group.
+  const Status ran =
+      RunJob({.sync = std::ranges::any_of(group, &GroupedCommit::sync),
+              .several = group.size() > 1},
+             /*cost=*/0,
+             std::min<uint64_t>(all_bytes, options_.max_request_bytes), job);
+  for (GroupedCommit& one : group) {
+    if (!ran.ok()) {
+      one.outcome.emplace(ran);
+    } else if (!one.outcome.has_value() && one.may_propose) {
+      one.outcome = ProposeCommit(one.commit, one.by, one.call, one.sync);
+    } else if (one.outcome.has_value() && !one.outcome->ok()) {
+      one.outcome = Committed(ExplainFullDisk(one.outcome->status()));
+    }
+  }
 }
 
 Status NodeDb::AwaitDurable(Revision revision) {

@@ -61,8 +61,8 @@ void Mailbox::Reset(uint64_t random) {
 StatusOr<std::optional<CallId>> Mailbox::Send(Caller self,
                                               const IsGone& is_gone,
                                               std::string_view request,
-                                              LeaseId renews) {
-  MutexLock lock(&mutex_);
+                                              LeaseId renews, uint8_t traits) {
+  const MutexLock lock(&mutex_);
   // A lease must not expire because its own process is busy.
   const size_t usable = calls_in_progress_ == 0 || renews != LeaseId()
                             ? kSlots
@@ -77,14 +77,15 @@ StatusOr<std::optional<CallId>> Mailbox::Send(Caller self,
   const auto free = [call](Mailbox* mailbox) { mailbox->Free(call); };
   std::unique_ptr<Mailbox, decltype(free)> unposted(this, free);
   Memory::Slot& slot = SlotOf(call);
-  slot.call = call;
-  slot.renews = renews.value();
+  // The step to `posted` publishes these.
+  slot.call.store(call, std::memory_order_release);
+  slot.renews.store(renews.value(), std::memory_order_relaxed);
+  slot.traits.store(traits, std::memory_order_relaxed);
+  slot.sleeps.store(0, std::memory_order_relaxed);
   RETURN_IF_ERROR(Store("request", call, request,
                         memory_->requests[call % kSlots], &slot.request));
   Advance(unposted.release()->SlotOf(call), kClaimed, kPosted);
   ++calls_in_progress_;
-  lock.Unlock();
-  memory_->posted.Notify();
   return std::optional(call);
 }
 
@@ -111,9 +112,15 @@ std::optional<uint32_t> Mailbox::WordOf(Caller self, CallId call) const {
   return word;
 }
 
+bool Mailbox::IsAnswered(Caller self, CallId call) const {
+  const std::optional<uint32_t> word = WordOf(self, call);
+  return !word.has_value() || StateOf(*word) == kAnswered;
+}
+
 void Mailbox::Await(Caller self, CallId call, Duration timeout) const {
   const std::optional<uint32_t> word = WordOf(self, call);
   if (!word.has_value() || StateOf(*word) == kAnswered) return;
+  SlotOf(call).sleeps = 1;
   FutexWait(&SlotOf(call).word, *word, timeout);
 }
 
@@ -223,13 +230,17 @@ std::vector<LeaseId> Mailbox::PostedRenewals() const {
   return leases;
 }
 
-std::vector<CallId> Mailbox::Take(uint64_t bytes_max) {
+std::vector<CallId> Mailbox::Take(uint64_t bytes_max, uint8_t traits) {
   std::vector<CallId> calls;
   calls.reserve(kSlots);
   uint64_t bytes = 0;
   for (size_t i = 0; i < kSlots && bytes < bytes_max; ++i) {
     Memory::Slot& slot = SlotOf(next_taken_++);
-    if (!Advance(slot, kPosted, kTaken)) continue;
+    const uint32_t word = slot.word;
+    if (StateOf(word) != kPosted || (slot.traits & traits) != traits ||
+        !Replace(slot, word, kTaken)) {
+      continue;
+    }
     calls.push_back(slot.call);
     bytes += slot.request.size;
   }
@@ -262,7 +273,7 @@ void Mailbox::Answer(CallId call, std::string_view reply) noexcept {
     slot.reply.size = kLostReply;
   }
   if (!Advance(slot, kTaken, kAnswered)) return Free(call);
-  FutexWake(&slot.word);
+  if (slot.sleeps != 0) FutexWake(&slot.word);
 }
 
 void Mailbox::Park(const IsGone& is_gone) {

@@ -51,6 +51,13 @@ class Mailbox {
   static constexpr size_t kSlots = 128;
   static constexpr size_t kReservedSlots = 32;
 
+  // What the writer knows of a call without reading its request.
+  enum Trait : uint8_t {
+    kPlain = 1,  // its reply is a PlainReply
+    kAdds = 2,   // with a sum
+    kQuick = 4,  // it is small, and needs no sync
+  };
+
   // The part that is in shared memory.
   struct Memory {
     // A message that is too large for its slot is in a file.
@@ -60,6 +67,8 @@ class Mailbox {
     };
     struct alignas(64) Slot {
       std::atomic<uint32_t> word;  // the caller and the state
+      std::atomic<uint8_t> traits;
+      std::atomic<uint8_t> sleeps;  // the caller may wait on `word`
       std::atomic<CallId> call;
       std::atomic<int64_t> renews;
       Envelope request;
@@ -87,10 +96,12 @@ class Mailbox {
   // --- For a caller ---
 
   // Posts a request. Empty if there is no slot for it now. `renews` is the
-  // lease that it renews, if any. The call must be received or canceled.
+  // lease that it renews, if any. The call must be received or canceled. A
+  // writer that sleeps needs posted()->Notify() too.
   StatusOr<std::optional<CallId>> Send(Caller self, const IsGone& is_gone,
                                        std::string_view request,
-                                       LeaseId renews = {});
+                                       LeaseId renews = {}, uint8_t traits = 0);
+  bool IsAnswered(Caller self, CallId call) const;
   // Returns when the call is answered, after `timeout`, or earlier.
   void Await(Caller self, CallId call, Duration timeout) const;
   // Returns the reply and ends the call, or returns nothing if there is none.
@@ -106,13 +117,18 @@ class Mailbox {
   // other is left.
   bool RemoveParked(const IsGone& is_gone);
 
-  // --- For the writer. Only one thread may take, park or requeue calls. ---
+  // --- For the writer. One thread at a time takes, parks or requeues. ---
 
   size_t CountPosted() const;
   // The leases whose renewals are posted.
   std::vector<LeaseId> PostedRenewals() const;
-  // Takes posted calls until they have `bytes_max`.
-  std::vector<CallId> Take(uint64_t bytes_max);
+  // Takes posted calls until they have `bytes_max`. Leaves those that lack one
+  // of `traits`, except if a slot is reused at that moment.
+  std::vector<CallId> Take(uint64_t bytes_max, uint8_t traits = 0);
+  // REQUIRES: IsTaken(call)
+  bool Has(CallId call, Trait trait) const {
+    return (SlotOf(call).traits & trait) != 0;
+  }
   // REQUIRES: IsTaken(call)
   StatusOr<std::string> ReadRequest(CallId call) const;
   // Whether this or an earlier writer has taken `call`, which may be any

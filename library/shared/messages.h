@@ -38,13 +38,25 @@ enum class Method {
   // A PurgeRequest, but the reply is a PurgeReply. Strata 1.2 used the number
   // before it.
   kPurge = kRemoveKeepRule + 2,
+  // The plain calls (plain_calls.h): whether to sync; PlainReply. `write` has
+  // plain operations.
+  kOne,     // a put or a delete
+  kBatch,   // several
+  kCommit,  // a transaction's
+  kAdd,     // a put of the counter, whose value is the key's name in errors
 };
+
+inline bool IsPlain(Method method) { return method >= Method::kOne; }
+inline bool IsWrite(Method method) {
+  return method == Method::kWrite || IsPlain(method);
+}
 
 struct Request {
   Method method = Method::kWrite;
   int64_t argument = 0;
   std::string_view write = {};  // an InternalRaftRequest
   bool etcd_quota = false;      // see NodeDb::GroupedWrite
+  std::string_view terms = {};  // of a plain call
 };
 
 using WriteReply = std::variant<std::monostate, PutResult, DeleteRangeResult,
@@ -56,7 +68,8 @@ struct PurgeReply {
 
 // Each lists the fields of a message, for both encoding and decoding.
 void Fields(auto& io, Request& m) {
-  io(m.method, m.argument, m.write, m.etcd_quota);
+  // `write` may be large, so nothing is appended after it.
+  io(m.method, m.argument, m.etcd_quota, m.terms, m.write);
 }
 void Fields(auto& /*io*/, std::monostate& /*m*/) {}
 void Fields(auto& io, RangeResult& m) {
@@ -145,6 +158,8 @@ class Decoder {
   explicit Decoder(std::string message)
       : message_(std::make_shared<std::string>(std::move(message))),
         rest_(*message_) {}
+  // All views borrow from `message`.
+  static Decoder Borrowing(std::string_view message) { return {message, {}}; }
 
   void operator()(auto&... fields) { (Get(fields), ...); }
   bool HasMore() const { return !rest_.empty(); }
@@ -158,6 +173,9 @@ class Decoder {
   // nested more deeply (library/db/txn_shape.h), so no valid reply is. Without
   // a limit, a reply could overflow the stack.
   static constexpr int kDepthMax = 256;
+
+  Decoder(std::string_view message, std::monostate /*borrows*/)
+      : rest_(message) {}
 
   uint64_t Number() {
     uint64_t number = 0;
@@ -231,6 +249,13 @@ std::string Encode(const auto&... fields) {
   return encoder.Take();
 }
 
+// The views in `fields` borrow from `message`.
+Status DecodeViews(std::string_view message, auto* fields) {
+  Decoder decoder = Decoder::Borrowing(message);
+  decoder(*fields);
+  return decoder.Finish();
+}
+
 // A reply is a status, followed by the result if that is OK.
 template <typename Result>
 std::string EncodeReply(const StatusOr<Result>& reply) {
@@ -238,7 +263,10 @@ std::string EncodeReply(const StatusOr<Result>& reply) {
 }
 template <typename Result>
 StatusOr<Result> DecodeReply(std::string reply) {
-  Decoder decoder(std::move(reply));
+  // Only a WriteReply has views.
+  Decoder decoder = std::is_trivially_copyable_v<Result>
+                        ? Decoder::Borrowing(reply)
+                        : Decoder(std::move(reply));
   Status status;
   decoder(status);
   RETURN_IF_ERROR(status);

@@ -13,6 +13,7 @@
 #include "library/embedded/db_options.h"
 #include "library/embedded/directory.h"
 #include "library/shared/common_options.h"
+#include "library/shared/plain_calls.h"
 #include "library/shared/process_locks.h"
 #include "node/directory/data_dir.h"
 
@@ -251,6 +252,7 @@ void Participant::StandBy() {
   }
   options_.logger->Info("this process is the writer of the shared store",
                         {{"data-dir", directory_}});
+  serving_ = writer_.get();
   writer_->Serve(stops_writing_, is_gone_);
 }
 
@@ -262,6 +264,7 @@ Status Participant::StopWriting() {
     memory_->mailbox.posted.Notify();
   }
   writer_loop_.reset();
+  serving_ = nullptr;
   if (writer_ == nullptr) return Status::Ok();
   const StatusOr<int> other = state_->Holder(kFirstCallerLock, kCallers);
   Status closed = writer_->Close(/*has_successor=*/other.ok() && *other != 0);
@@ -310,12 +313,13 @@ StatusOr<std::string> Participant::Call(
                ? kHadNoEffect
                : "The call may still take effect";
   };
+  if ((TraitsOf(request) & Mailbox::kQuick) == 0 || !AwaitBriefly(call))
+    mailbox_->posted()->Notify();
   for (;;) {
     mailbox_->Await(self_, call, kPollInterval);
     if (auto reply = mailbox_->Receive(self_, call)) {
       std::ignore = unfinished.release();
-      if (reply->ok() || request.method != Method::kWrite)
-        return *std::move(reply);
+      if (reply->ok() || !IsWrite(request.method)) return *std::move(reply);
       return UnavailableError(Format("{}; the write may have been applied",
                                      reply->status().message()));
     }
@@ -332,14 +336,25 @@ StatusOr<std::string> Participant::Call(
   }
 }
 
+bool Participant::AwaitBriefly(CallId call) {
+  Writer* const writer = serving_;
+  const auto answered = [&] {
+    if (writer != nullptr && !mailbox_->IsAnswered(self_, call))
+      writer->TryServeQuickCalls();
+    return mailbox_->IsAnswered(self_, call);
+  };
+  return answered() || spinner_.Until(answered);
+}
+
 StatusOr<CallId> Participant::Send(const Request& request, Patience* patience) {
   const std::string message = Encode(request);
   const LeaseId renews(request.method == Method::kRenewLease ? request.argument
                                                              : 0);
   for (;;) {
     const uint32_t seen = mailbox_->freed()->Read();
-    ASSIGN_OR_RETURN(const std::optional<CallId> call,
-                     mailbox_->Send(self_, is_gone_, message, renews));
+    ASSIGN_OR_RETURN(
+        const std::optional<CallId> call,
+        mailbox_->Send(self_, is_gone_, message, renews, TraitsOf(request)));
     if (call.has_value()) return *call;
     mailbox_->freed()->Wait(seen, kPollInterval);
     RETURN_IF_ERROR(patience->CheckInterruptIfLate());

@@ -10,6 +10,7 @@
 #include "base/mutex.h"
 #include "base/posix/shared_file.h"
 #include "library/shared/messages.h"
+#include "library/shared/spinner.h"
 #include "library/shared/state.h"
 #include "library/shared/writer.h"
 
@@ -47,7 +48,8 @@ namespace strata::embed::shared {
 //    thread of the writer that waits for nothing else copies that to `pongs`.
 //    After shared_timeout without one, or a multiple of it without a reply, the
 //    error names the holder of the lock. Locks are never broken, because a
-//    stopped writer may continue.
+//    stopped writer may continue. A caller in the writer's process may serve
+//    quick calls itself, and then waits for the disk as the writer would.
 //
 // Must be used inside a FaultDomain; if that fails, the participant leaves as a
 // killed process does.
@@ -85,6 +87,8 @@ class Participant {
   Status Adopt(int other_process);
   Status StartWriter();
   StatusOr<CallId> Send(const Request& request, Patience* patience);
+  // Returns whether a quick call has got its reply without a sleep.
+  bool AwaitBriefly(CallId call);
   bool HasLeft(Caller caller) const;
   // The error for a wait in which the holder of `lock` has not responded.
   Status Timeout(const Patience& patience, uint32_t lock,
@@ -110,6 +114,8 @@ class Participant {
   Status takeover_error_ GUARDED_BY(mutex_);  // of this process's last attempt
 
   std::unique_ptr<Writer> writer_;  // bound to writer_loop_, while that exists
+  std::atomic<Writer*> serving_ = nullptr;  // writer_, for the callers
+  Spinner spinner_;
   std::atomic<bool> holds_writer_lock_ = false;
   std::atomic<bool> stops_writing_ = false;
   std::unique_ptr<Loop> writer_loop_;

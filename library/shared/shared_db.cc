@@ -14,10 +14,12 @@
 #include "base/loop/timer_queue.h"
 #include "engine/history/keep_requests.h"
 #include "engine/stamp.h"
+#include "engine/store/own_compares.h"
 #include "engine/store/txn_writes.h"
 #include "library/db/author.h"
 #include "library/db/batch_ops.h"
 #include "library/db/keep.h"
+#include "library/db/txn/local_store.h"
 #include "library/db/txn_shape.h"
 #include "library/embedded/callbacks.h"
 #include "library/embedded/db_options.h"
@@ -25,6 +27,7 @@
 #include "library/embedded/store_db.h"
 #include "library/embedded/write_limits.h"
 #include "library/shared/participant.h"
+#include "library/shared/plain_calls.h"
 #include "library/shared/replica.h"
 #include "node/expirer.h"
 #include "node/state/convert.h"
@@ -42,8 +45,9 @@ constexpr Duration kArchivePoll = std::chrono::milliseconds(50);
 
 // The logger and on_fatal run on threads that the writer may be waiting for.
 bool OnLibraryThread() {
-  return FaultDomain::Scope(FaultDomain::Current(), FaultDomain::Role::kCall)
-             .role() == FaultDomain::Role::kThread;
+  return Writer::CallerServes() ||
+         FaultDomain::Scope(FaultDomain::Current(), FaultDomain::Role::kCall)
+                 .role() == FaultDomain::Role::kThread;
 }
 
 // The logger of a process's replica. The writer reports the routine work on the
@@ -65,7 +69,7 @@ class OnlyWarnings final : public Logger {
   Logger* const next_;
 };
 
-class SharedDb final : public StoreDb<SharedDb> {
+class SharedDb final : public StoreDb<SharedDb>, public api::LocalStore {
  public:
   explicit SharedDb(DbOptions options) : options_(std::move(options)) {}
   ~SharedDb() override {
@@ -129,9 +133,25 @@ class SharedDb final : public StoreDb<SharedDb> {
     return api::EraseAfterPurge(this, Forget(request), progress, waits);
   }
 
+  StatusOr<std::optional<Record>> ReadAt(std::string_view key,
+                                         Revision* at) override {
+    return ReadKeyAt(key, at);
+  }
+  StatusOr<std::optional<WriteResult>> TryCommit(const Commit& commit) override;
+  StatusOr<std::optional<int64_t>> TryAdd(const Addition& addition) override;
+  // A replica has no write that waits for its sync.
+  Status AwaitDurable(Revision /*revision*/) override { return Status::Ok(); }
+  StatusOr<Revision> BeginExclusive(uint64_t /*attempt*/) override {
+    return api::ExclusiveUnsupportedError();
+  }
+  Status EndExclusive(uint64_t /*attempt*/) override { return Status::Ok(); }
+
  private:
   friend class StoreDb;
   using Check = std::function<Status(CallId)>;
+  using Outcome = PlainReply::Outcome;
+
+  api::LocalStore* local_store() override { return this; }
 
   const CurrentStore& source() const { return *current_; }
   // Waits for the calls in progress, and detaches the views.
@@ -160,6 +180,18 @@ class SharedDb final : public StoreDb<SharedDb> {
   StatusOr<Result> Submit(const InternalRaftRequest& request,
                           const Status& valid = Status::Ok(),
                           std::optional<bool> sync = std::nullopt);
+  Request WriteRequest(Method method, std::string_view write,
+                       std::optional<bool> sync) const {
+    const bool syncs =
+        sync.value_or(options_.durability.mode == DurabilityMode::kEachWrite);
+    return {method, syncs ? 1 : 0, write, options_.quota_bytes == 0};
+  }
+  StatusOr<PlainReply> SubmitPlain(Method method, std::string_view ops,
+                                   const PlainTerms& terms,
+                                   std::optional<bool> sync = std::nullopt);
+  // A put or a delete. Declines one that needs the checks of Submit.
+  StatusOr<PlainReply> SubmitOne(const node::PlainWrite& write);
+  void NoteWritten(Revision revision);
   // Whether some key may be overdue, as Expirer::IsBehind in the writer.
   bool IsExpiryBehind() const;
   // These wait until the process that writes the store has deleted the expired
@@ -285,36 +317,68 @@ StatusOr<Result> SharedDb::Submit(const InternalRaftRequest& request,
   }
   // In the writer, this wait would hold up the other processes' writes.
   if (IsExpiryBehind()) RETURN_IF_ERROR(AwaitExpiry(request));
-  const bool syncs =
-      sync.value_or(options_.durability.mode == DurabilityMode::kEachWrite);
-  StatusOr<WriteReply> reply =
-      Ask<WriteReply>({Method::kWrite, syncs ? 1 : 0,
-                       request.SerializeAsString(), options_.quota_bytes == 0});
+  StatusOr<WriteReply> reply = Ask<WriteReply>(
+      WriteRequest(Method::kWrite, request.SerializeAsString(), sync));
   if (!reply.ok()) return NameLimit(reply.status(), request, options_);
   Result* const result = std::get_if<Result>(&*reply);
   if (result == nullptr) return InternalError("the reply has the wrong type");
-  if constexpr (requires { result->revision; }) {
-    Revision last = last_written_;
-    while (last < result->revision &&
-           !last_written_.compare_exchange_weak(last, result->revision)) {
-    }
-  }
+  if constexpr (requires { result->revision; }) NoteWritten(result->revision);
   return std::move(*result);
 }
 
+void SharedDb::NoteWritten(Revision revision) {
+  Revision last = last_written_;
+  while (last < revision &&
+         !last_written_.compare_exchange_weak(last, revision)) {
+  }
+}
+
+StatusOr<PlainReply> SharedDb::SubmitPlain(Method method, std::string_view ops,
+                                           const PlainTerms& terms,
+                                           std::optional<bool> sync) {
+  // The writer would decline it.
+  if (method != Method::kCommit && IsExpiryBehind()) return PlainReply();
+  const std::string encoded = Encode(terms);
+  Request request = WriteRequest(method, ops, sync);
+  request.terms = encoded;
+  ASSIGN_OR_RETURN(const PlainReply reply, Ask<PlainReply>(request));
+  if (reply.outcome == Outcome::kWritten) NoteWritten(reply.revision);
+  return reply;
+}
+
+StatusOr<PlainReply> SharedDb::SubmitOne(const node::PlainWrite& write) {
+  if (!write.is_plain() ||
+      wire::BytesSize(write.body_bytes()) > options_.max_request_bytes) {
+    return PlainReply();
+  }
+  std::string op;
+  engine::AppendOp(&op, write.op());
+  return SubmitPlain(Method::kOne, op, {.by = write.by()});
+}
+
 StatusOr<PutResult> SharedDb::Put(const PutRequest& request) {
+  const api::TakenAuthor author;
+  ASSIGN_OR_RETURN(const PlainReply reply,
+                   SubmitOne(node::PlainWrite(request, author.name())));
+  if (reply.outcome == Outcome::kWritten)
+    return PutResult{.revision = reply.revision, .prev = {}};
   InternalRaftRequest write;
   node::ToProto(request, write.mutable_put());
-  const api::TakenAuthor author;
   author.SetIn(write.mutable_put());
   return Submit<PutResult>(write, node::CheckPut(write.put()));
 }
 
 StatusOr<DeleteRangeResult> SharedDb::DeleteRange(
     const DeleteRangeRequest& request) {
+  const api::TakenAuthor author;
+  ASSIGN_OR_RETURN(const PlainReply reply,
+                   SubmitOne(node::PlainWrite(request, author.name())));
+  if (reply.outcome == Outcome::kWritten) {
+    return DeleteRangeResult{
+        .revision = reply.revision, .deleted = reply.number, .prev = {}};
+  }
   InternalRaftRequest write;
   node::ToProto(request, write.mutable_delete_range());
-  const api::TakenAuthor author;
   author.SetIn(write.mutable_delete_range());
   return Submit<DeleteRangeResult>(
       write, node::CheckDeleteRange(write.delete_range()));
@@ -322,18 +386,84 @@ StatusOr<DeleteRangeResult> SharedDb::DeleteRange(
 
 StatusOr<WriteResult> SharedDb::Write(const WriteBatch& batch,
                                       const WriteOptions& options) {
-  InternalRaftRequest write;
-  node::ToProto(api::TxnOf(batch.WithoutOverlaps()), write.mutable_txn());
   const api::TakenAuthor author;
+  // The parts into which a deleted range is split count as one operation.
+  const bool overlaps = api::MayOverlap(batch);
+  const WriteBatch disjoint = overlaps ? batch.WithoutOverlaps() : WriteBatch();
+  const std::string_view ops = api::BatchOps::Of(overlaps ? disjoint : batch);
+  RETURN_IF_ERROR(CheckPlainLimits(
+      overlaps ? std::min(batch.size(), disjoint.size()) : batch.size(), ops,
+      options_));
+  if (!ops.empty()) {
+    ASSIGN_OR_RETURN(
+        const PlainReply reply,
+        SubmitPlain(Method::kBatch, ops, {.by = author.name()}, options.sync));
+    if (reply.outcome == Outcome::kWritten)
+      return WriteResult{reply.revision, reply.number == 0};
+  }
+  InternalRaftRequest write;
+  node::ToProto(api::TxnOf(ops), write.mutable_txn());
   author.SetIn(write.mutable_txn());
-  // The parts into which a deleted range was split count as one operation.
-  const int64_t max_ops =
-      batch.size() <= options_.max_txn_ops ? INT64_MAX : max_txn_ops();
   ASSIGN_OR_RETURN(
       const TxnResult result,
-      Submit<TxnResult>(write, node::CheckTxn(write.txn(), max_ops),
+      Submit<TxnResult>(write, node::CheckTxn(write.txn(), INT64_MAX),
                         options.sync));
   return WriteResult{result.revision, !engine::HasChanged(result)};
+}
+
+StatusOr<std::optional<WriteResult>> SharedDb::TryCommit(const Commit& commit) {
+  RETURN_IF_ERROR(commit.Check());
+  RETURN_IF_ERROR(CheckPlainLimits(commit.writes, commit.ops, options_));
+  const api::TakenAuthor author;
+  // In the writer, this wait would hold up the other processes' writes.
+  if (IsExpiryBehind()) {
+    TxnRequest txn = api::TxnOf(commit.ops);
+    for (const KeyRange& range : commit.KeysRead())
+      txn.success.emplace_back(RangeRequest{.range = range});
+    InternalRaftRequest reads;
+    node::ToProto(txn, reads.mutable_txn());
+    RETURN_IF_ERROR(AwaitExpiry(reads));
+  }
+  const engine::ReadSet& reads = commit.reads;
+  PlainTerms terms = {.by = author.name(),
+                      .revision = reads.revision,
+                      .keys = {std::from_range, reads.keys},
+                      .ranges = {std::from_range, reads.ranges},
+                      .compares = {std::from_range, reads.compares},
+                      .required = {std::from_range, commit.required}};
+  ASSIGN_OR_RETURN(PlainReply reply,
+                   SubmitPlain(Method::kCommit, commit.ops, terms));
+  // The transaction's view keeps no tombstone in the writer, which cannot rule
+  // out a delete once it has compacted. Counts can, at the price of a scan.
+  if (reply.outcome == Outcome::kConflict && reply.revision > reads.revision &&
+      !reads.ranges.empty() && commit.count_range != nullptr) {
+    terms.ranges.clear();
+    for (size_t i = 0; i < reads.ranges.size(); ++i) {
+      ASSIGN_OR_RETURN(const int64_t count, commit.count_range(i));
+      terms.compares.push_back(
+          engine::HasNoPutAfter(reads.ranges[i], reads.revision));
+      terms.compares.push_back(
+          engine::AtLeast(engine::kKeyCountTarget, reads.ranges[i], count));
+    }
+    ASSIGN_OR_RETURN(reply, SubmitPlain(Method::kCommit, commit.ops, terms));
+  }
+  if (reply.outcome != Outcome::kWritten) return std::optional<WriteResult>();
+  return std::optional(WriteResult{reply.revision, reply.number == 0});
+}
+
+StatusOr<std::optional<int64_t>> SharedDb::TryAdd(const Addition& addition) {
+  if (addition.key.empty()) return errors::EmptyKey();
+  const api::TakenAuthor author;
+  std::string op;
+  engine::AppendOp(
+      &op, {.key = addition.key, .value = addition.name, .ttl = addition.ttl});
+  // A transaction has the error for a key that is too long.
+  if (op.size() > options_.max_request_bytes) return std::optional<int64_t>();
+  ASSIGN_OR_RETURN(const PlainReply reply,
+                   SubmitPlain(Method::kAdd, op,
+                               {.by = author.name(), .delta = addition.delta}));
+  if (reply.outcome != Outcome::kWritten) return std::optional<int64_t>();
+  return std::optional(reply.number);
 }
 
 StatusOr<TxnResult> SharedDb::Txn(const TxnRequest& request) {

@@ -23,6 +23,8 @@ using etcdserverpb::InternalRaftRequest;
 constexpr Duration kExtensionInterval = std::chrono::milliseconds(250);
 constexpr Duration kGatherMax = std::chrono::milliseconds(2);
 
+thread_local bool caller_serves = false;
+
 StatusOr<WriteReply> ToReply(StatusOr<node::ApplyResult>* applied) {
   RETURN_IF_ERROR(applied->status());
   return std::visit(
@@ -39,19 +41,15 @@ StatusOr<WriteReply> ToReply(StatusOr<node::ApplyResult>* applied) {
 }
 
 StatusOr<PurgeReply> PurgeFor(const Request& request, NodeDb* db) {
-  Decoder decoder{std::string(request.write)};
   PurgeRequest purge;
-  decoder(purge);
-  RETURN_IF_ERROR(decoder.Finish());
+  RETURN_IF_ERROR(DecodeViews(request.write, &purge));
   ASSIGN_OR_RETURN(EraseResult result, db->Forget(purge));
   return PurgeReply{std::move(result)};
 }
 
 Status ChangeKept(const Request& request, NodeDb* db) {
-  Decoder decoder{std::string(request.write)};
   KeepRule rule;
-  decoder(rule);
-  RETURN_IF_ERROR(decoder.Finish());
+  RETURN_IF_ERROR(DecodeViews(request.write, &rule));
   return request.method == Method::kKeep ? db->Keep(rule)
                                          : db->RemoveKeepRule(rule.prefix);
 }
@@ -125,11 +123,29 @@ Status Writer::Close(bool has_successor) {
 }
 
 bool Writer::WantsResult(const InternalRaftRequest& request) const {
-  return mailbox_.IsTaken(request.id());
+  return mailbox_.IsTaken(request.id()) &&
+         !mailbox_.Has(request.id(), Mailbox::kPlain);
 }
 
 void Writer::OnRevoking(std::vector<std::string> keys) {
   revoked_keys_ = Encode(keys);
+}
+
+// Readers know no leases (node::AppliedEntry).
+template <typename Data>
+void Writer::Publish(LogIndex index, Term term, const Status& result,
+                     size_t bytes, const Data& data) {
+  if (wipes_feed_ && wipes_feed_.exchange(false)) {
+    return memory_->feed.Wipe(index);
+  }
+  if (result.code() == Code::kNotFound ||
+      result.code() == Code::kPermissionDenied) {
+    return memory_->feed.Publish(index, term, {});
+  }
+  if (bytes + revoked_keys_.size() > Feed::kEntryBytesMax) {
+    return memory_->feed.Skip(index);
+  }
+  memory_->feed.Publish(index, term, data(), revoked_keys_);
 }
 
 void Writer::OnApplied(const InternalRaftRequest& request, LogIndex index,
@@ -143,55 +159,96 @@ void Writer::OnApplied(const InternalRaftRequest& request, LogIndex index,
     } else if (result->ok() && request.has_lease_revoke()) {
       lease_times_.Erase(LeaseId(request.lease_revoke().id()));
     }
-    Publish(request, index, term, result->status());
+    const auto& message = node::LoggedMessage(request);
+    Publish(index, term, result->status(), message.ByteSizeLong(), [&] {
+      CHECK(message.SerializeToString(&entry_));
+      return std::string_view(entry_);
+    });
   }
   revoked_keys_.clear();
-  if (!WantsResult(request)) return;
-  if (!waiting_after_sync_) waiting_after_sync_ = mailbox_.CountPosted();
-  mailbox_.Answer(request.id(), EncodeReply(ToReply(result)));
+  const CallId call = request.id();
+  if (!mailbox_.IsTaken(call)) return;
+  if (mailbox_.Has(call, Mailbox::kPlain)) {
+    const bool adds = mailbox_.Has(call, Mailbox::kAdds);
+    AnswerApplied(call, EncodeReply(PlainReplyTo(request, *result, adds)));
+  } else {
+    AnswerApplied(call, EncodeReply(ToReply(result)));
+  }
 }
 
-// Readers know no leases (node::AppliedEntry).
-void Writer::Publish(const InternalRaftRequest& request, LogIndex index,
-                     Term term, const Status& result) {
-  if (wipes_feed_ && wipes_feed_.exchange(false)) {
-    return memory_->feed.Wipe(index);
+// A taken call that is not plain wants its result, and so goes to OnApplied.
+void Writer::OnWritten(const raft::Entry& entry, uint64_t call,
+                       const StatusOr<node::PlainWrite::Result>& result) {
+  const FaultDomain::Effect effect;
+  if (effect.refused()) return;
+  if (entry.index > memory_->feed.end().index) {
+    Publish(entry.index, entry.term, result.status(), entry.data.size(),
+            [&] { return std::string_view(entry.data); });
   }
-  if (result.code() == Code::kNotFound ||
-      result.code() == Code::kPermissionDenied) {
-    return memory_->feed.Publish(index, term, {});
-  }
-  const auto& message = node::LoggedMessage(request);
-  if (message.ByteSizeLong() + revoked_keys_.size() > Feed::kEntryBytesMax) {
-    return memory_->feed.Skip(index);
-  }
-  CHECK(message.SerializeToString(&entry_));
-  memory_->feed.Publish(index, term, entry_, revoked_keys_);
+  if (!mailbox_.IsTaken(call)) return;
+  const bool adds = mailbox_.Has(call, Mailbox::kAdds);
+  AnswerApplied(call, EncodeReply(PlainReplyTo(entry.data, result, adds)));
+}
+
+void Writer::AnswerApplied(CallId call, const std::string& reply) {
+  if (!waiting_after_sync_) waiting_after_sync_ = mailbox_.CountPosted();
+  mailbox_.Answer(call, reply);
 }
 
 void Writer::Serve(const std::atomic<bool>& stopping, const IsGone& is_gone) {
   for (Time next_parking = {};;) {
     const uint32_t seen = mailbox_.posted()->Read();
+    MutexLock lock(&turn_);
     if (stopping || FaultDomain::Current()->failed()) return;
     if (const Time now = MonotonicNow(); now >= next_parking) {
       Park(is_gone);
       next_parking = now + kPollInterval;
     }
-    if (mailbox_.CountPosted() == 0) {
+    const Served served = ServePosted(/*traits=*/0);
+    lock.Unlock();
+    if (served == Served::kNothing) {
       mailbox_.posted()->Wait(seen, kPollInterval);
-      continue;
+    } else if (served == Served::kUnsyncedWrites &&
+               !callers_serve_.exchange(false)) {
+      spinner_.Until([this] { return mailbox_.CountPosted() > 0; });
     }
-    if (lease_loop_ == nullptr && db_.node()->store()->leases().size() > 0) {
-      lease_loop_ = NewLazyLoop("strata-leases");
-      ExtendWaitingLeases(lease_loop_.get());
-    }
-    std::vector<Write> writes;
-    for (const CallId call : Take()) {
-      const Status dispatched = Dispatch(call, &writes);
-      if (!dispatched.ok()) Answer(call, Encode(dispatched));
-    }
-    if (!writes.empty()) Commit(&writes);
   }
+}
+
+void Writer::TryServeQuickCalls() NO_THREAD_SAFETY_ANALYSIS {
+  if (!callers_serve_) callers_serve_ = true;
+  if (!turn_.TryLock()) return;
+  struct Leave {
+    ~Leave() NO_THREAD_SAFETY_ANALYSIS {
+      caller_serves = was_serving;
+      turn->Unlock();
+    }
+    Mutex* turn;
+    bool was_serving;  // another store
+  } const leave{&turn_, std::exchange(caller_serves, true)};
+  if (FaultDomain::Current()->failed()) return;
+  // An exception would leave calls taken, which only a takeover completes.
+  FaultDomain::Critical(
+      [this]() NO_THREAD_SAFETY_ANALYSIS { ServePosted(Mailbox::kQuick); });
+}
+
+bool Writer::CallerServes() { return caller_serves; }
+
+Writer::Served Writer::ServePosted(uint8_t traits) {
+  const std::vector<CallId> calls = Take(traits);
+  if (calls.empty()) return Served::kNothing;
+  if (lease_loop_ == nullptr && db_.node()->store()->leases().size() > 0) {
+    lease_loop_ = NewLazyLoop("strata-leases");
+    ExtendWaitingLeases(lease_loop_.get());
+  }
+  Group group;
+  group.plain_calls.reserve(calls.size());  // so that none of them moves
+  group.plain.reserve(calls.size());
+  for (const CallId call : calls) {
+    const Status dispatched = Dispatch(call, &group);
+    if (!dispatched.ok()) Answer(call, Encode(dispatched));
+  }
+  return Commit(&group);
 }
 
 void Writer::Park(const IsGone& is_gone) {
@@ -199,10 +256,10 @@ void Writer::Park(const IsGone& is_gone) {
   if (!effect.refused()) mailbox_.Park(is_gone);
 }
 
-std::vector<CallId> Writer::Take() {
+std::vector<CallId> Writer::Take(uint8_t traits) {
   const FaultDomain::Effect effect;
   if (effect.refused()) return {};
-  return mailbox_.Take(limits::kMaxLogBatchBytes);
+  return mailbox_.Take(limits::kMaxLogBatchBytes, traits);
 }
 
 // After a shortage has stopped this writer, the next one knows the outcome.
@@ -212,13 +269,18 @@ void Writer::Answer(CallId call, const std::string& reply) {
   if (domain == nullptr || !domain->failed()) mailbox_.Answer(call, reply);
 }
 
-Status Writer::Dispatch(CallId call, std::vector<Write>* writes) {
+Status Writer::Dispatch(CallId call, Group* group) {
   ASSIGN_OR_RETURN(std::string message, mailbox_.ReadRequest(call));
-  Decoder decoder(std::move(message));
+  if (mailbox_.Has(call, Mailbox::kPlain)) {
+    PlainCall& plain = group->plain_calls.emplace_back(std::move(message));
+    ASSIGN_OR_RETURN(NodeDb::GroupedCommit commit, plain.Decode(call));
+    group->plain.push_back(std::move(commit));
+    return Status::Ok();
+  }
   Request request;
-  decoder(request);
-  RETURN_IF_ERROR(decoder.Finish());
-  if (request.method == Method::kWrite) return AddWrite(call, request, writes);
+  RETURN_IF_ERROR(DecodeViews(message, &request));
+  if (request.method == Method::kWrite)
+    return AddWrite(call, request, &group->messages);
   if (request.method == Method::kAwaitExpiry) return AwaitExpiry(call, request);
   if (request.method == Method::kShrink) {
     shrink_loop_->Post([this, call] { Shrink(call); });
@@ -332,29 +394,49 @@ void Writer::Erase(CallId call) {
   if (erased.ok() || !db_.closed()) Answer(call, EncodeReply(erased));
 }
 
-void Writer::Commit(std::vector<Write>* writes) {
+Writer::Served Writer::Commit(Group* group) {
+  const size_t count = group->messages.size() + group->plain.size();
+  if (count == 0) return Served::kOther;
+  const bool syncs =
+      std::ranges::any_of(group->messages, &Write::sync) ||
+      std::ranges::any_of(group->plain, &NodeDb::GroupedCommit::sync);
+  const Time began = syncs ? MonotonicNow() : Time();
+  waiting_after_sync_ = syncs ? std::nullopt : std::optional<size_t>(0);
+  if (!group->messages.empty()) CommitMessages(&group->messages);
+  if (!group->plain.empty()) CommitPlain(group->plain);
+  if (!syncs) return Served::kUnsyncedWrites;
+  // Callers that just got a reply often write again. If the next sync began
+  // without them, they would take turns with the others, at half the rate.
+  AwaitCalls(count + waiting_after_sync_.value_or(0),
+             std::min((MonotonicNow() - began) / 2, kGatherMax));
+  return Served::kOther;
+}
+
+void Writer::CommitMessages(std::vector<Write>* writes) {
   std::vector<NodeDb::GroupedWrite> group;
   group.reserve(writes->size());
-  bool syncs = false;
   for (Write& write : *writes) {
     group.push_back({.request = &write.request,
                      .sync = write.sync,
                      .etcd_quota = write.etcd_quota});
-    syncs |= write.sync;
   }
-  const Time began = MonotonicNow();
-  waiting_after_sync_.reset();
   db_.WriteGroup(group);
   for (size_t i = 0; i < group.size(); ++i) {
     // OnApplied has replied to those that were applied.
     const Status& refusal = group[i].status;
     if (!refusal.ok()) Answer((*writes)[i].call, Encode(refusal));
   }
-  // Callers that just got a reply often write again. If the next sync began
-  // without them, they would take turns with the others, at half the rate.
-  if (!syncs) return;
-  AwaitCalls(group.size() + waiting_after_sync_.value_or(0),
-             std::min((MonotonicNow() - began) / 2, kGatherMax));
+}
+
+// What is not logged is answered only now, when the writes that it has met are
+// durable and published.
+void Writer::CommitPlain(std::span<NodeDb::GroupedCommit> commits) {
+  db_.CommitGroup(commits);
+  for (const NodeDb::GroupedCommit& one : commits) {
+    if (!mailbox_.IsTaken(one.call)) continue;
+    const Revision compacted = db_.node()->store()->compact_revision();
+    Answer(one.call, EncodeReply(PlainReplyTo(one, compacted)));
+  }
 }
 
 void Writer::AwaitCalls(size_t count, Duration timeout) {

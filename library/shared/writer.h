@@ -3,20 +3,24 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "base/loop/lazy_loop.h"
+#include "base/mutex.h"
 #include "library/embedded/lease_times.h"
 #include "library/embedded/local_db.h"
 #include "library/shared/messages.h"
+#include "library/shared/plain_calls.h"
+#include "library/shared/spinner.h"
 #include "library/shared/state.h"
 #include "node/state/apply_hook.h"
 
 namespace strata::embed::shared {
 
 // Has the store open, and serves the calls of all processes. Exists only while
-// its process holds kWriterLock. Used by one thread at a time.
+// its process holds kWriterLock. Used by one thread at a time, except as noted.
 class Writer final : private node::ApplyHook {
  public:
   Writer(const std::string& directory, const DbOptions& options,
@@ -28,6 +32,11 @@ class Writer final : private node::ApplyHook {
   // Returns when `stopping` is set and Mailbox::posted is notified, or when the
   // FaultDomain fails.
   void Serve(const std::atomic<bool>& stopping, const IsGone& is_gone);
+  // Serves the posted calls that are Mailbox::kQuick on this thread, unless
+  // another has the turn. Any thread, between Start and Close.
+  void TryServeQuickCalls();
+  // Whether this thread is inside that method.
+  static bool CallerServes();
   // Unanswered calls are left to the next writer.
   Status Close(bool has_successor);
 
@@ -38,6 +47,13 @@ class Writer final : private node::ApplyHook {
     bool etcd_quota = false;
     etcdserverpb::InternalRaftRequest request = {};
   };
+  // The writes among the calls that were taken together.
+  struct Group {
+    std::vector<Write> messages;
+    std::vector<PlainCall> plain_calls;  // `plain` borrows from these
+    std::vector<NodeDb::GroupedCommit> plain;
+  };
+  enum class Served { kNothing, kUnsyncedWrites, kOther };
 
   bool WantsResult(
       const etcdserverpb::InternalRaftRequest& request) const override;
@@ -45,13 +61,19 @@ class Writer final : private node::ApplyHook {
   void OnApplied(const etcdserverpb::InternalRaftRequest& request,
                  LogIndex index, Term term,
                  StatusOr<node::ApplyResult>* result) override;
+  void OnWritten(const raft::Entry& entry, uint64_t call,
+                 const StatusOr<node::PlainWrite::Result>& result) override;
   void OnNextDeadline(Timestamp next) override {
     memory_->next_deadline = next;
   }
-  void Publish(const etcdserverpb::InternalRaftRequest& request, LogIndex index,
-               Term term, const Status& result);
+  // `data()` returns the `bytes` of the entry.
+  template <typename Data>
+  void Publish(LogIndex index, Term term, const Status& result, size_t bytes,
+               const Data& data);
+  void AnswerApplied(CallId call, const std::string& reply);
 
-  std::vector<CallId> Take();
+  Served ServePosted(uint8_t traits) REQUIRES(turn_);
+  std::vector<CallId> Take(uint8_t traits);
   void Answer(CallId call, const std::string& reply);
   void Park(const IsGone& is_gone);
   // The machine's monotonic clock, which all time namespaces agree on.
@@ -59,8 +81,8 @@ class Writer final : private node::ApplyHook {
   void AgeLocks();
   void RestoreLeases();
   void ExtendWaitingLeases(Loop* loop);
-  // Serves the call, or adds it to `writes`.
-  Status Dispatch(CallId call, std::vector<Write>* writes);
+  // Serves the call, or adds it to `group`.
+  Status Dispatch(CallId call, Group* group);
   Status AddWrite(CallId call, const Request& request,
                   std::vector<Write>* writes);
   Status AwaitExpiry(CallId call, const Request& request);
@@ -69,7 +91,9 @@ class Writer final : private node::ApplyHook {
   StatusOr<ArchiveStatus> IsArchived(Revision revision);
   void Shrink(CallId call);  // on shrink_loop_
   void Erase(CallId call);   // on shrink_loop_
-  void Commit(std::vector<Write>* writes);
+  Served Commit(Group* group);
+  void CommitMessages(std::vector<Write>* writes);
+  void CommitPlain(std::span<NodeDb::GroupedCommit> commits);
   void AwaitCalls(size_t count, Duration timeout);
 
   const std::string directory_;
@@ -79,10 +103,14 @@ class Writer final : private node::ApplyHook {
   const Duration clock_offset_;
   LeaseTimes lease_times_;
   std::string revoked_keys_;  // encoded, for the entry that is being applied
-  std::string entry_;         // reused by Publish
+  std::string entry_;         // reused by OnApplied
   std::atomic<bool> wipes_feed_ = false;  // in place of the next entry
   // The calls that were posted when the first of a group was answered.
   std::optional<size_t> waiting_after_sync_;
+  Mutex turn_;  // held by the thread that takes and serves calls
+  // A caller has asked for the turn since Serve has last looked.
+  std::atomic<bool> callers_serve_ = false;
+  Spinner spinner_;
   LocalDb db_;
   std::unique_ptr<Loop> lease_loop_;  // null until there is a lease
   const std::unique_ptr<Loop> shrink_loop_ = NewLazyLoop("strata-shrink");

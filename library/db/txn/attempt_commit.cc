@@ -22,13 +22,6 @@ Compare HasRevision(std::string_view key, Revision mod_revision) {
           .number = mod_revision.value()};
 }
 
-Compare HasNoPutAfter(const KeyBounds& keys, Revision revision) {
-  return {.range = keys.range(),
-          .result = CompareResult::kLess,
-          .target = CompareTarget::kMod,
-          .number = revision.value() + 1};
-}
-
 }  // namespace
 
 std::vector<Compare> Attempt::Requirements() const {
@@ -55,7 +48,7 @@ void Attempt::AddOwnCompares(std::vector<Compare>* compares) const {
     compares->push_back(KeepsItsKind(span));
   }
   for (const auto& [keys, count] : noted_ranges_) {
-    compares->push_back(HasNoPutAfter(keys, revision_));
+    compares->push_back(engine::HasNoPutAfter(keys.range(), revision_));
     if (count == 0) continue;
     compares->push_back(
         engine::AtLeast(engine::kKeyCountTarget, keys.range(), count));
@@ -97,7 +90,7 @@ TxnRequest Attempt::Request() {
     txn.compare.push_back(HasRevision(key, seen));
   }
   for (const KeyBounds& keys : ListReadRanges()) {
-    txn.compare.push_back(HasNoPutAfter(keys, revision_));
+    txn.compare.push_back(engine::HasNoPutAfter(keys.range(), revision_));
   }
   AddOwnCompares(&txn.compare);
   ForEachWrite(
@@ -132,6 +125,12 @@ StatusOr<std::optional<WriteResult>> Attempt::CommitLocally(
   commit.required = std::span(compares).first(required_.size());
   commit.reads = {revision_, keys, ranges,
                   std::span(compares).subspan(required_.size())};
+  commit.count_range = [this](size_t index) -> StatusOr<int64_t> {
+    ASSIGN_OR_RETURN(
+        const RangeResult counted,
+        Read({.range = listed_ranges_[index].range(), .count_only = true}));
+    return counted.count;
+  };
   commit.ops = ops;
   commit.writes = write_count();
   return local_->TryCommit(commit);

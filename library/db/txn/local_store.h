@@ -5,8 +5,10 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "base/status.h"
+#include "engine/errors.h"
 #include "engine/store/read_set.h"
 #include "strata/record.h"
 #include "strata/write_batch.h"
@@ -23,6 +25,21 @@ inline thread_local bool views_see_withheld = false;
 class LocalStore {
  public:
   struct Commit {
+    Status Check() const {
+      for (const Compare& compare : required) {
+        if (compare.range.key.empty()) return EtcdError(Reason::kEmptyKey);
+      }
+      return Status::Ok();
+    }
+    std::vector<KeyRange> KeysRead() const {
+      std::vector<KeyRange> keys(std::from_range, reads.ranges);
+      for (const auto& read : reads.keys) keys.push_back({.key = read.key});
+      for (const auto compares : {required, reads.compares}) {
+        for (const Compare& compare : compares) keys.push_back(compare.range);
+      }
+      return keys;
+    }
+
     engine::ReadSet reads = {};
     // If one of these is false, the error is Reason::kRequirementFailed.
     std::span<const Compare> required = {};
@@ -33,6 +50,8 @@ class LocalStore {
     // May be called, on any thread, when the next attempt can read the writes.
     // It must not block.
     std::function<void(Revision)> on_applied = nullptr;
+    // Counts the keys that one of reads.ranges had at reads.revision.
+    std::function<StatusOr<int64_t>(size_t index)> count_range = nullptr;
   };
   struct Addition {
     std::string_view key = {};

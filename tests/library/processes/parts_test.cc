@@ -9,6 +9,7 @@
 #include "base/testing/fake_env.h"
 #include "library/shared/feed.h"
 #include "library/shared/mailbox.h"
+#include "library/shared/spinner.h"
 
 namespace strata::embed::shared {
 namespace {
@@ -172,6 +173,35 @@ TEST_F(MailboxTest, AnAbandonedCallIsNotRepeatedAndItsReplyReachesNoOther) {
   ASSERT_EQ(next % Mailbox::kSlots, abandoned % Mailbox::kSlots);
   mailbox_.Answer(abandoned, "late");
   EXPECT_FALSE(mailbox_.Receive(1, next).has_value());
+}
+
+TEST_F(MailboxTest, ATurnForQuickCallsLeavesTheOthers) {
+  const CallId slow = Send().value();
+  const CallId quick =
+      mailbox_.Send(1, is_gone_, "request", {}, Mailbox::kQuick)->value();
+  EXPECT_EQ(mailbox_.Take(UINT64_MAX, Mailbox::kQuick), std::vector{quick});
+  EXPECT_FALSE(mailbox_.IsAnswered(1, quick));
+  mailbox_.Answer(quick, "reply");
+  EXPECT_TRUE(mailbox_.IsAnswered(1, quick));
+  EXPECT_EQ(mailbox_.Take(UINT64_MAX), std::vector{slow});
+}
+
+TEST(SpinnerTest, PollsRarelyWhileThatFailsAndAlwaysAfterASuccess) {
+  Spinner spinner;
+  int polled_waits = 0;
+  for (int wait = 0; wait < 1000; ++wait) {
+    bool polled = false;
+    EXPECT_FALSE(spinner.Until([&] {
+      polled = true;
+      return false;
+    }));
+    if (polled) ++polled_waits;
+  }
+  EXPECT_EQ(polled_waits, 10);
+  const auto done = [] { return true; };
+  uint32_t skips = 0;
+  while (!spinner.Until(done)) ASSERT_LE(++skips, Spinner::kSkipsMax);
+  EXPECT_TRUE(spinner.Until(done));
 }
 
 TEST_F(MailboxTest, ADamagedOrLostMessageIsAnError) {

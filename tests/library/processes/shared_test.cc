@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <csignal>
@@ -21,16 +22,19 @@
 #include "base/testing/recording_logger.h"
 #include "strata/db.h"
 #include "strata/restore.h"
+#include "strata/transaction.h"
 #include "tests/correctness/plants/planted.h"
 
 namespace {
 std::atomic<int> signal_at_log_sync = 0;
 std::atomic<bool> syncs_stall = false;
+std::atomic<int> file_syncs = 0;
 }  // namespace
 
 // Replaces the C library's, to interrupt a writer that has logged a write.
 extern "C" int fdatasync(int descriptor) {
   while (syncs_stall) std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  ++file_syncs;
   if (signal_at_log_sync != 0 &&
       std::filesystem::read_symlink("/proc/self/fd/" +
                                     std::to_string(descriptor))
@@ -65,6 +69,27 @@ std::vector<std::string> NextValues(WatchReader* watch, size_t count) {
     }
   }
   return values;
+}
+
+constexpr int kAdders = 8;
+constexpr int kAdditions = 100;  // of each
+
+// Half of the threads use each Db. Every sum must be returned once.
+void ExpectDistinctSums(Db* one, Db* other) {
+  std::vector<int64_t> sums(size_t{kAdders} * kAdditions);
+  std::vector<std::thread> threads;
+  threads.reserve(kAdders);
+  for (size_t adder = 0; adder < kAdders; ++adder) {
+    threads.emplace_back([&sums, adder, db = adder % 2 == 0 ? one : other] {
+      for (size_t i = adder; i < sums.size(); i += kAdders)
+        sums[i] = db->Increment("n").value();
+    });
+  }
+  for (std::thread& thread : threads) thread.join();
+  std::ranges::sort(sums);
+  int64_t expected = 0;
+  for (const int64_t sum : sums) ASSERT_EQ(sum, ++expected);
+  EXPECT_EQ(ValueOf(other, "n"), std::to_string(expected));
 }
 
 class SharedTest : public ::testing::Test {
@@ -106,6 +131,12 @@ class SharedTest : public ::testing::Test {
     waitpid(std::exchange(writer_, 0), nullptr, 0);
   }
 
+  bool WriterWasKilled() {
+    int status = 0;
+    waitpid(std::exchange(writer_, 0), &status, 0);
+    return WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
+  }
+
   std::string PreviousValueOfInterruptedPut() {
     ForkWriter(SIGKILL);
     const auto db = Open();
@@ -137,6 +168,92 @@ class SharedTest : public ::testing::Test {
 
 TEST_F(SharedTest, AWriteThatADyingWriterLoggedIsAppliedOnce) {
   EXPECT_EQ(PreviousValueOfInterruptedPut(), "old");
+}
+
+TEST_F(SharedTest, AnIncrementThatADyingWriterLoggedReturnsItsSum) {
+  ASSERT_TRUE(Open()->Put("n", "37").ok());
+  ForkWriter(SIGKILL);
+  const auto db = Open();
+  EXPECT_EQ(db->Increment("n", -42).value(), -5);
+  EXPECT_TRUE(WriterWasKilled());
+  EXPECT_EQ(db->Increment("n").value(), -4);
+  EXPECT_EQ(db->Increment("k").status().code(), Code::kFailedPrecondition);
+}
+
+TEST_F(SharedTest, ATransactionThatADyingWriterLoggedIsNotRepeated) {
+  ForkWriter(SIGKILL);
+  const auto db = Open();
+  const Revision before = db->revision();
+  const auto committed = db->Update("k", [](auto value) {
+    return std::optional(std::string(value.value_or("")) + "+");
+  });
+  EXPECT_EQ(committed.value(), before + 1);
+  EXPECT_TRUE(WriterWasKilled());
+  EXPECT_EQ(ValueOf(db.get(), "k"), "old+");
+}
+
+TEST_F(SharedTest, ADeleteThatADyingWriterLoggedReturnsItsCount) {
+  ForkWriter(SIGKILL);
+  EXPECT_EQ(Open()->DeleteRange({.range = {"a", "z"}})->deleted, 1);
+  EXPECT_TRUE(WriterWasKilled());
+}
+
+TEST_F(SharedTest, ALargeBatchThatADyingWriterLoggedReachesTheReaders) {
+  ForkWriter(SIGKILL);
+  const auto db = Open();
+  const Revision before = db->revision();
+  WriteBatch batch;
+  for (int i = 1000; i < 4000; ++i) batch.Put(std::to_string(i), "value");
+  const WriteResult written = db->Write(batch).value();
+  EXPECT_TRUE(WriterWasKilled());
+  EXPECT_EQ(written.revision, before + 1);
+  EXPECT_FALSE(written.unchanged);
+  EXPECT_EQ(db->revision(), before + 1);
+  EXPECT_EQ(ValueOf(db.get(), "3999"), "value");
+}
+
+TEST_F(SharedTest, IncrementsShareTheirSyncs) {
+  const auto writer = Open();
+  const auto other = Open();
+  const int before = file_syncs;
+  ExpectDistinctSums(writer.get(), other.get());
+  EXPECT_LT(file_syncs - before, kAdders * kAdditions);
+}
+
+TEST_F(SharedTest, CallersThatServeEachOtherLoseNoIncrement) {
+  const DbOptions options = {.durability = {.mode = DurabilityMode::kNone}};
+  const auto writer = Open(options);
+  ExpectDistinctSums(writer.get(), Open(options).get());
+}
+
+TEST_F(SharedTest, AfterACompactionOnlyARangeThatDiffersIsAConflict) {
+  using Kind = Transaction::Outcome::Kind;
+  const auto writer = Open();
+  const auto db = Open();
+  ASSERT_TRUE(writer->Put("a1", "v").ok());
+  const auto outcome_after_deleting = [&](std::string_view key) {
+    const auto txn = Transaction::Begin(db.get()).value();
+    EXPECT_EQ(txn->Range({.range = {"a", "b"}})->size(), 1u);
+    txn->Put("total", "1");
+    if (key != "a1") CHECK_OK(writer->Put(key, "v"));
+    CHECK_OK(writer->Delete(key));
+    CHECK_OK(writer->Compact(writer->Put("other", "v")->revision));
+    return txn->Commit(kPatience)->kind;
+  };
+  EXPECT_EQ(outcome_after_deleting("a2"), Kind::kCommitted);
+  EXPECT_EQ(outcome_after_deleting("a1"), Kind::kRetry);
+}
+
+TEST_F(SharedTest, TheReadsOfATransactionHaveNoLimit) {
+  const auto writer = Open({.max_request_bytes = 16 << 10});
+  const auto db = Open();
+  const auto body = [](Transaction& txn) -> Status {
+    for (int i = 10'000; i < 20'000; ++i)
+      RETURN_IF_ERROR(txn.Get(std::to_string(i)).status());
+    txn.Put("k", "v");
+    return Status::Ok();
+  };
+  EXPECT_EQ(Transact(db.get(), body).status(), Status::Ok());
 }
 
 TEST_F(SharedTest, FindsAnInjectedRepeatedWrite) {
@@ -436,11 +553,11 @@ TEST_F(SharedTest, RefusesAStoreThatAnotherReleaseHasOpen) {
           ->Open(path_ + "/member/processes/state", OpenMode::kReadWrite)
           .value();
   uint32_t version = 0;
-  const uint32_t of_1_0_0 = 1;
+  const uint32_t of_1_4_0 = 3;
   ASSERT_EQ(state->ReadAt(0, 4, reinterpret_cast<char*>(&version)),
             Status::Ok());
-  EXPECT_NE(version, of_1_0_0);
-  ASSERT_EQ(state->WriteAt(0, {reinterpret_cast<const char*>(&of_1_0_0), 4}),
+  EXPECT_NE(version, of_1_4_0);
+  ASSERT_EQ(state->WriteAt(0, {reinterpret_cast<const char*>(&of_1_4_0), 4}),
             Status::Ok());
   EXPECT_THAT(TryOpen().ToString(), HasSubstr("another version of Strata"));
   db = nullptr;
