@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/etcd_errors.h"
 #include "base/status.h"
-#include "engine/errors.h"
 #include "engine/store/read_set.h"
 #include "strata/record.h"
 #include "strata/write_batch.h"
