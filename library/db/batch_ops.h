@@ -1,5 +1,7 @@
 #pragma once
 
+#include <algorithm>
+#include <optional>
 #include <string_view>
 
 #include "engine/store/plain_ops.h"
@@ -16,6 +18,26 @@ struct BatchOps {
 // False proves that no two operations affect the same key.
 bool MayOverlap(const WriteBatch& batch);
 
+// The operations of a batch, with no two that affect the same key. It copies
+// the batch only if that is needed, and otherwise borrows it.
+class DisjointOps {
+ public:
+  explicit DisjointOps(const WriteBatch& batch)
+      : copy_(MayOverlap(batch) ? std::optional(batch.WithoutOverlaps())
+                                : std::nullopt),
+        batch_(batch) {}
+
+  std::string_view ops() const { return BatchOps::Of(copy_ ? *copy_ : batch_); }
+  // The parts into which a deleted range is split count as one operation.
+  size_t count() const {
+    return copy_ ? std::min(copy_->size(), batch_.size()) : batch_.size();
+  }
+
+ private:
+  const std::optional<WriteBatch> copy_;
+  const WriteBatch& batch_;
+};
+
 // The operations as they are, in a transaction that borrows them.
 inline TxnRequest TxnOf(std::string_view ops) {
   TxnRequest txn;
@@ -23,9 +45,6 @@ inline TxnRequest TxnOf(std::string_view ops) {
     txn.success.push_back(op.request());
   }
   return txn;
-}
-inline TxnRequest TxnOf(const WriteBatch& batch) {
-  return TxnOf(BatchOps::Of(batch));
 }
 
 }  // namespace strata::api

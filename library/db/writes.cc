@@ -30,8 +30,8 @@ StatusOr<DeleteRangeResult> Db::DeleteWithin(
 // NOLINTNEXTLINE(google-default-arguments): see db.h
 StatusOr<WriteResult> Db::Write(const WriteBatch& batch, const WriteOptions&) {
   // A transaction may not write a key twice.
-  const WriteBatch disjoint = batch.WithoutOverlaps();
-  const TxnRequest txn = api::TxnOf(disjoint);
+  const api::DisjointOps disjoint(batch);
+  const TxnRequest txn = api::TxnOf(disjoint.ops());
   if (txn.success.empty()) {
     ASSIGN_OR_RETURN(const Revision current, CurrentRevision());
     return WriteResult{.revision = current, .unchanged = true};

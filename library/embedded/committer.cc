@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <memory>
+#include <tuple>
 
 #include "base/host/fault_domain.h"
 #include "base/host/interrupt.h"
@@ -31,23 +33,23 @@ Status Committer::Run(const Terms& terms,
     Appoint();
     RETURN_IF_ERROR(Follow(&own, &lock));
   }
+  // An exception breaks the domain, which the queued callers notice.
+  const auto leave = [this](Waiter* waiter) {
+    const MutexLock lock(&mutex_);
+    std::erase(queue_, waiter);
+  };
   while (own.state == Waiter::State::kLeads) {
-    try {
-      if (!loop_->RunIfIdle([&] { Lead(&own); })) {
-        bool done = false;
-        loop_->RunUntilDone(&done, [&] {
-          loop_->Post([&] {
-            Lead(&own);
-            done = true;
-          });
+    std::unique_ptr<Waiter, decltype(leave)> thrown(&own, leave);
+    if (!loop_->RunIfIdle([&] { Lead(&own); })) {
+      bool done = false;
+      loop_->RunUntilDone(&done, [&] {
+        loop_->Post([&] {
+          Lead(&own);
+          done = true;
         });
-      }
-    } catch (...) {
-      // The domain is broken, which the queued callers notice by themselves.
-      const MutexLock lock(&mutex_);
-      std::erase(queue_, &own);
-      throw;
+      });
     }
+    std::ignore = thrown.release();
     MutexLock lock(&mutex_);
     RETURN_IF_ERROR(Follow(&own, &lock));
   }
@@ -99,13 +101,13 @@ void Committer::Appoint() {
 }
 
 void Committer::Lead(Waiter* own) {
-  try {
-    RunGroup(own);
-  } catch (...) {
-    const MutexLock lock(&mutex_);
-    FinishTaken(AbandonedError());
-    throw;
-  }
+  const auto fail = [](Committer* self) {
+    const MutexLock lock(&self->mutex_);
+    self->FinishTaken(AbandonedError());
+  };
+  std::unique_ptr<Committer, decltype(fail)> thrown(this, fail);
+  RunGroup(own);
+  std::ignore = thrown.release();
   const MutexLock lock(&mutex_);
   // A hold has begun since it was appointed.
   if (own->state == Waiter::State::kLeads) own->state = Waiter::State::kQueued;

@@ -375,13 +375,9 @@ StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
                        .unchanged = true};
   }
   const api::TakenAuthor author;
-  // The parts into which a deleted range is split count as one operation.
-  const bool overlaps = api::MayOverlap(batch);
-  const WriteBatch disjoint = overlaps ? batch.WithoutOverlaps() : WriteBatch();
-  const std::string_view ops = api::BatchOps::Of(overlaps ? disjoint : batch);
-  RETURN_IF_ERROR(CheckPlainLimits(
-      overlaps ? std::min(batch.size(), disjoint.size()) : batch.size(), ops,
-      options_));
+  const api::DisjointOps disjoint(batch);
+  const std::string_view ops = disjoint.ops();
+  RETURN_IF_ERROR(CheckPlainLimits(disjoint.count(), ops, options_));
   const auto write = node::PlainWrite::Batch(ops, author.name());
   if (const auto written = WriteNow(write, options.sync)) {
     if (!written->ok()) return written->status();

@@ -387,13 +387,9 @@ StatusOr<DeleteRangeResult> SharedDb::DeleteRange(
 StatusOr<WriteResult> SharedDb::Write(const WriteBatch& batch,
                                       const WriteOptions& options) {
   const api::TakenAuthor author;
-  // The parts into which a deleted range is split count as one operation.
-  const bool overlaps = api::MayOverlap(batch);
-  const WriteBatch disjoint = overlaps ? batch.WithoutOverlaps() : WriteBatch();
-  const std::string_view ops = api::BatchOps::Of(overlaps ? disjoint : batch);
-  RETURN_IF_ERROR(CheckPlainLimits(
-      overlaps ? std::min(batch.size(), disjoint.size()) : batch.size(), ops,
-      options_));
+  const api::DisjointOps disjoint(batch);
+  const std::string_view ops = disjoint.ops();
+  RETURN_IF_ERROR(CheckPlainLimits(disjoint.count(), ops, options_));
   if (!ops.empty()) {
     ASSIGN_OR_RETURN(
         const PlainReply reply,
