@@ -29,12 +29,14 @@ Status Draft::Add(const Batch& batch) {
   for (const Batch::Change& change : batch.changes()) {
     lists[static_cast<int>(change.table)].emplace_back(change.key, change.value,
                                                        change.erase);
-    erases_ |= change.erase && change.table == Table::kKey;
   }
   for (int i = 0; i < kTableCount; ++i) {
     SortChanges(&lists[i]);
     RETURN_IF_ERROR(Apply(TableName(static_cast<Table>(i)), lists[i]));
   }
+  // Not before the sort, which drops an erase that a put undoes.
+  erases_ |=
+      std::ranges::any_of(lists[static_cast<int>(Table::kKey)], &Change::erase);
   return Status::Ok();
 }
 
