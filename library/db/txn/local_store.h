@@ -5,7 +5,9 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <vector>
 
+#include "base/etcd_errors.h"
 #include "base/status.h"
 #include "engine/store/read_set.h"
 #include "engine/store/sorted_puts.h"
@@ -24,6 +26,21 @@ inline thread_local bool views_see_withheld = false;
 class LocalStore {
  public:
   struct Commit {
+    Status Check() const {
+      for (const Compare& compare : required) {
+        if (compare.range.key.empty()) return EtcdError(Reason::kEmptyKey);
+      }
+      return Status::Ok();
+    }
+    std::vector<KeyRange> KeysRead() const {
+      std::vector<KeyRange> keys(std::from_range, reads.ranges);
+      for (const auto& read : reads.keys) keys.push_back({.key = read.key});
+      for (const auto compares : {required, reads.compares}) {
+        for (const Compare& compare : compares) keys.push_back(compare.range);
+      }
+      return keys;
+    }
+
     engine::ReadSet reads = {};
     // If one of these is false, the error is Reason::kRequirementFailed.
     std::span<const Compare> required = {};
@@ -34,6 +51,8 @@ class LocalStore {
     // May be called, on any thread, when the next attempt can read the writes.
     // It must not block.
     std::function<void(Revision)> on_applied = nullptr;
+    // Counts the keys that one of reads.ranges had at reads.revision.
+    std::function<StatusOr<int64_t>(size_t index)> count_range = nullptr;
   };
   struct Addition {
     std::string_view key = {};
