@@ -18,23 +18,6 @@ constexpr double kMostStoredPerByte = 2.5;
 // A memtable with more changes is written in parts.
 constexpr uint64_t kWholeRows = 1 << 15;
 
-// Adds a part's worth of rows. Returns false after the last one.
-StatusOr<bool> AddRows(Memtable::Cursor* rows, Batch* part) {
-  constexpr size_t kPartRows = 4096, kPartBytes = 1 << 20;
-  for (size_t i = 0, bytes = 0; i < kPartRows && bytes < kPartBytes; ++i) {
-    ASSIGN_OR_RETURN(const bool valid, rows->Next());
-    if (!valid) return false;
-    const RevisionKey key(rows->id(), rows->tombstone());
-    if (rows->stays()) {
-      part->PutBorrowed(Table::kKey, key.view(), rows->row());
-    } else {
-      part->Put(Table::kKey, key.view(), rows->row());
-    }
-    bytes += rows->row().size();
-  }
-  return true;
-}
-
 }  // namespace
 
 MemtableFlusher::MemtableFlusher(Worker* worker, Backend* backend,
@@ -217,7 +200,7 @@ Status MemtableFlusher::TryWriteFrozen() {
 Status MemtableFlusher::WriteMemtable(const Memtable& memtable) {
   Memtable::Cursor rows(&memtable, {}, memtable.end());
   const Backend::Parts next = [&](Batch* part) -> StatusOr<bool> {
-    ASSIGN_OR_RETURN(const bool more, AddRows(&rows, part));
+    ASSIGN_OR_RETURN(const bool more, rows.AddSome(part));
     if (more) return true;
     memtable.AddRecordsTo(options_.level, part);
     RETURN_IF_ERROR(

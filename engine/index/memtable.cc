@@ -225,6 +225,22 @@ void Memtable::EndEntry(LogIndex index, Term term, uint64_t checksum) {
   dirty_.store(true, std::memory_order_relaxed);
 }
 
+StatusOr<bool> Memtable::Cursor::AddSome(Batch* part) {
+  constexpr size_t kPartRows = 4096, kPartBytes = 1 << 20;
+  for (size_t i = 0, bytes = 0; i < kPartRows && bytes < kPartBytes; ++i) {
+    ASSIGN_OR_RETURN(const bool valid, Next());
+    if (!valid) return false;
+    const RevisionKey key(id(), tombstone_);
+    if (stays()) {
+      part->PutBorrowed(Table::kKey, key.view(), row_);
+    } else {
+      part->Put(Table::kKey, key.view(), row_);
+    }
+    bytes += row_.size();
+  }
+  return true;
+}
+
 void Memtable::AddRecordsTo(Level level, Batch* batch) const {
   {
     const MutexLock lock(&records_mutex_);

@@ -78,6 +78,9 @@ class Memtable {
     std::string_view row() const { return row_; }
     // Whether row() stays valid while the memtable lives, or only until Next.
     bool stays() const { return row_.data() != made_row_.data(); }
+    // Moves over a part's worth of changes, and adds them to `part`, which may
+    // borrow from the memtable. Returns false after the last one.
+    StatusOr<bool> AddSome(Batch* part);
 
    private:
     StatusOr<bool> NextDeleted(const DeletedKeys& keys);

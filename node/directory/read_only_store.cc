@@ -341,10 +341,17 @@ Status ReadOnlyStore::WriteSnapshot(const engine::Backend::Sink& sink) const {
   const auto state = store_->Pin()->keyspace()->CurrentState();
   std::vector<engine::Batch> batches;
   batches.reserve(state->frozen.size() + 1);
-  for (const auto& frozen : state->frozen) {
-    batches.push_back(frozen->ToBatch(level_));
-  }
-  batches.push_back(state->active->ToBatch(level_));
+  const auto add = [&](const engine::Memtable& memtable) -> Status {
+    engine::Batch* const batch = &batches.emplace_back();
+    engine::Memtable::Cursor rows(&memtable, {}, memtable.end());
+    for (bool more = true; more;) {
+      ASSIGN_OR_RETURN(more, rows.AddSome(batch));
+    }
+    memtable.AddRecordsTo(level_, batch);
+    return Status::Ok();
+  };
+  for (const auto& frozen : state->frozen) RETURN_IF_ERROR(add(*frozen));
+  RETURN_IF_ERROR(add(*state->active));
   RETURN_IF_ERROR(
       engine::FlushTimes(*state->view, *state->active, &batches.back()));
   batches.push_back(store_->deadlines()->Unsealed());
