@@ -34,6 +34,33 @@ StatusOr<bool> FindIn(LayerSpan layers, const HashedKey& key, ChangeId at,
   return false;
 }
 
+// Sets those of `states` that are still empty, if the layer has their key.
+// Where the keys are too far apart, it drops the remaining states.
+Status FindByWalk(const Layer& layer, std::span<const std::string_view> keys,
+                  std::vector<KeyState>* states) {
+  std::unique_ptr<LayerCursor> cursor;
+  bool valid = true;
+  uint64_t steps = kStepsPerSearch;  // that may be taken
+  for (size_t i = 0; valid && i < states->size(); ++i) {
+    steps += kStepsPerSearch / 2;
+    if ((*states)[i].id != ChangeId()) continue;
+    if (cursor == nullptr) {
+      cursor = layer.NewCursor(/*reverse=*/false);
+      ASSIGN_OR_RETURN(valid, cursor->Seek(keys[i]));
+    }
+    int order = 1;
+    while (valid && (order = cursor->record().key.compare(keys[i])) < 0) {
+      if (steps-- == 0) {
+        states->resize(i);
+        return Status::Ok();
+      }
+      ASSIGN_OR_RETURN(valid, cursor->Next());
+    }
+    if (order == 0) (*states)[i] = cursor->record().newest;
+  }
+  return Status::Ok();
+}
+
 // Walks at least the keys that were created or deleted after `at`, in the
 // layers that a read at `at` uses.
 MergeCursor ToggledAfter(const KeyIndex& index, ChangeId at, bool reverse) {
@@ -262,17 +289,9 @@ Status KeyIndex::FindAdjacent(std::span<const std::string_view> keys,
   const auto ascending = static_cast<size_t>(
       std::ranges::adjacent_find(keys, std::greater_equal()) - keys.begin());
   if (ascending < keys.size() / 2) return Status::Ok();
-  MergeCursor cursor(layers_, /*reverse=*/false);
-  RETURN_IF_ERROR(cursor.Seek(keys.front()));
-  uint64_t steps = kStepsPerSearch;  // that may be taken
-  for (const std::string_view key : keys.first(ascending)) {
-    int order = 1;
-    while (cursor.Valid() && (order = cursor.key().compare(key)) < 0) {
-      if (steps-- == 0) return Status::Ok();
-      RETURN_IF_ERROR(cursor.Next());
-    }
-    states->push_back(order == 0 ? cursor[0].newest : KeyState());
-    steps += kStepsPerSearch / 2;
+  states->assign(ascending, KeyState());
+  for (const auto& layer : layers_ | std::views::reverse) {
+    RETURN_IF_ERROR(FindByWalk(*layer, keys, states));
   }
   return Status::Ok();
 }
