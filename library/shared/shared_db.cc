@@ -139,6 +139,8 @@ class SharedDb final : public StoreDb<SharedDb>, public api::LocalStore {
   }
   StatusOr<std::optional<WriteResult>> TryCommit(const Commit& commit) override;
   StatusOr<std::optional<int64_t>> TryAdd(const Addition& addition) override;
+  // The other processes need every record in the log.
+  StatusOr<bool> TryLoad(const Piece& /*piece*/) override { return false; }
   // A replica has no write that waits for its sync.
   Status AwaitDurable(Revision /*revision*/) override { return Status::Ok(); }
   StatusOr<Revision> BeginExclusive(uint64_t /*attempt*/) override {
