@@ -74,12 +74,16 @@ inline char* StoreBody(char* out, const PlainOp& op) {
                                            uint32_t field,
                                            std::string_view* content) {
   const auto tag = field << 3 | static_cast<uint32_t>(wire::Type::kBytes);
-  if (bytes->empty() || bytes->front() != static_cast<char>(tag)) return false;
-  std::string_view rest = bytes->substr(1);
-  uint64_t size = 0;
-  if (!ConsumeVarint64(&rest, &size) || size > rest.size()) return false;
-  *content = rest.substr(0, size);
-  *bytes = rest.substr(size);
+  if (bytes->size() < 2 || bytes->front() != static_cast<char>(tag))
+    return false;
+  std::string_view rest = *bytes;
+  uint64_t size = static_cast<uint8_t>(rest[1]);
+  rest.remove_prefix(size < 0x80 ? 2 : 1);
+  if (size >= 0x80 && !ConsumeVarint64(&rest, &size)) return false;
+  if (size > rest.size()) return false;
+  *content = {rest.data(), size};
+  rest.remove_prefix(size);
+  *bytes = rest;
   return true;
 }
 
@@ -110,7 +114,7 @@ inline bool IsValid(const PlainOp& op) {
          (!op.ignore_lease || op.lease == LeaseId());
 }
 
-inline void AppendOp(std::string* ops, const PlainOp& op) {
+[[gnu::flatten]] inline void AppendOp(std::string* ops, const PlainOp& op) {
   const uint64_t body = plain::BodyBytes(op);
   const size_t before = ops->size();
   ops->resize_and_overwrite(

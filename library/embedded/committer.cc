@@ -25,89 +25,98 @@ constexpr int kJobsPerLeader = 1024;
 
 Status Committer::Run(const Terms& terms,
                       const std::function<Next(SyncTime)>& job) {
-  Waiter own{terms, job};
+  const auto own = std::make_shared<Waiter>(terms, job);
+  bool completes = false;
   {
-    MutexLock lock(&mutex_);
-    queue_.push_back(&own);
-    arrived_.Notify();
-    Appoint();
-    RETURN_IF_ERROR(Follow(&own, &lock));
-  }
-  // An exception breaks the domain, which the queued callers notice.
-  const auto leave = [this](Waiter* waiter) {
     const MutexLock lock(&mutex_);
-    std::erase(queue_, waiter);
+    queue_.push_back(own);
+    completes = queue_.size() >= expected_;
+    Appoint();
+  }
+  if (completes || terms.blocks_others) arrived_.Notify();
+  // An exception breaks the domain, which the queued callers notice.
+  const auto leave = [&own](Committer* self) {
+    const MutexLock lock(&self->mutex_);
+    std::erase(self->queue_, own);
   };
-  while (own.state == Waiter::State::kLeads) {
-    std::unique_ptr<Waiter, decltype(leave)> thrown(&own, leave);
-    if (!loop_->RunIfIdle([&] { Lead(&own); })) {
+  while (true) {
+    RETURN_IF_ERROR(Follow(own));
+    if (own->state == Waiter::State::kDone) return own->status;
+    std::unique_ptr<Committer, decltype(leave)> thrown(this, leave);
+    if (!loop_->RunIfIdle([&] { Lead(own); })) {
       bool done = false;
       loop_->RunUntilDone(&done, [&] {
         loop_->Post([&] {
-          Lead(&own);
+          Lead(own);
           done = true;
         });
       });
     }
     std::ignore = thrown.release();
-    MutexLock lock(&mutex_);
-    RETURN_IF_ERROR(Follow(&own, &lock));
   }
-  return own.status;
 }
 
-// Returns when the caller leads or is done. A job that is taken is awaited in
-// any case, because it uses the caller's stack.
-Status Committer::Follow(Waiter* own,
-                         MutexLock* lock) NO_THREAD_SAFETY_ANALYSIS {
+// Returns when the caller leads or is done.
+Status Committer::Follow(const std::shared_ptr<Waiter>& own) {
   using State = Waiter::State;
-  while (own->state == State::kQueued || own->state == State::kTaken) {
-    if (own->changed.WaitFor(&mutex_, FaultDomain::kPoll) ||
-        own->state != State::kQueued) {
-      continue;
-    }
-    Status ends;
-    if (FaultDomain::CurrentIsBroken()) {
-      ends = AbandonedError();
-    } else if (!Admits(own->terms)) {
-      // It leaves the queue meanwhile, because the program's code may write.
-      const auto place = std::ranges::find(queue_, own) - queue_.begin();
-      queue_.erase(queue_.begin() + place);
-      lock->Unlock();
-      ends = CheckInterrupt();
-      lock->Lock();
-      queue_.insert(queue_.begin() + std::min(place, std::ssize(queue_)), own);
-    }
-    if (!ends.ok()) std::erase(queue_, own);
-    Appoint();
-    RETURN_IF_ERROR(ends);
+  for (State state = own->state;
+       state != State::kLeads && state != State::kDone; state = own->state) {
+    if (!own->woken.try_acquire_for(FaultDomain::kPoll))
+      RETURN_IF_ERROR(GiveUpIfAsked(own));
   }
   return Status::Ok();
 }
 
-Committer::Waiter* Committer::FirstAdmitted() const {
+// A job that is taken is awaited in any case, as it uses the caller's stack.
+Status Committer::GiveUpIfAsked(const std::shared_ptr<Waiter>& own) {
+  MutexLock lock(&mutex_);
+  const bool broken = FaultDomain::CurrentIsBroken();
+  if (own->state != Waiter::State::kQueued || (!broken && Admits(own->terms)))
+    return Status::Ok();
+  // It leaves the queue meanwhile, because the program's code may write.
+  const auto place = std::ranges::find(queue_, own) - queue_.begin();
+  queue_.erase(queue_.begin() + place);
+  lock.Unlock();
+  Status ends = broken ? AbandonedError() : CheckInterrupt();
+  lock.Lock();
+  if (ends.ok())
+    queue_.insert(queue_.begin() + std::min(place, std::ssize(queue_)), own);
+  Appoint();
+  return ends;
+}
+
+std::shared_ptr<Committer::Waiter> Committer::FirstAdmitted() const {
   const auto first = std::ranges::find_if(
-      queue_, [this](const Waiter* each) { return Admits(each->terms); });
+      queue_, [this](const auto& each) { return Admits(each->terms); });
   return first == queue_.end() ? nullptr : *first;
 }
 
 void Committer::Appoint() {
-  if (Waiter* const first = has_leader_ ? nullptr : FirstAdmitted()) {
+  if (const auto first = has_leader_ ? nullptr : FirstAdmitted()) {
     has_leader_ = true;
-    first->state = Waiter::State::kLeads;
-    first->changed.Notify();
+    first->Wake(Waiter::State::kLeads);
   }
   contended_ = has_leader_ || !queue_.empty();
 }
 
-void Committer::Lead(Waiter* own) {
+void Committer::Lead(const std::shared_ptr<Waiter>& own) {
   const auto fail = [](Committer* self) {
-    const MutexLock lock(&self->mutex_);
     self->FinishTaken(AbandonedError());
   };
   std::unique_ptr<Committer, decltype(fail)> thrown(this, fail);
-  RunGroup(own);
-  std::ignore = thrown.release();
+  Time began = loop_->Now();
+  Status synced;
+  if (RunJobs(own)) {
+    if (withholds_) {
+      began = loop_->Now();
+      synced = node_->SyncWithheld();
+    }
+    last_sync_ = loop_->Now() - began;
+    const MutexLock lock(&mutex_);
+    withholds_ = false;
+    expected_ = taken_.size() + queue_.size();
+  }
+  thrown.release()->FinishTaken(synced);
   const MutexLock lock(&mutex_);
   // A hold has begun since it was appointed.
   if (own->state == Waiter::State::kLeads) own->state = Waiter::State::kQueued;
@@ -122,73 +131,57 @@ SyncTime Committer::SyncTimeOf(const Terms& terms) const {
   return alone ? SyncTime::kNow : SyncTime::kLater;
 }
 
-void Committer::RunGroup(Waiter* own) {
+bool Committer::RunJobs(const std::shared_ptr<Waiter>& own) {
   MutexLock lock(&mutex_);
   const Time began = loop_->Now();
-  bool syncs = false;
-  Waiter* next = Admits(own->terms) ? own : nullptr;
+  std::shared_ptr<Waiter> next = Admits(own->terms) ? own : nullptr;
   for (int jobs = 1; next != nullptr; ++jobs) {
     taken_.push_back(next);
     queue_.erase(std::ranges::find(queue_, next));
     next->state = Waiter::State::kTaken;
     const SyncTime sync = SyncTimeOf(next->terms);
+    const bool wants_sync = next->terms.sync;
     withholds_ = sync == SyncTime::kLater;
     lock.Unlock();
     const bool returns = next->job(sync) == Next::kReturns;
-    lock.Lock();
     if (!returns || sync == SyncTime::kUsual) {
-      if (!returns && next->terms.sync && expected_ == 0) expected_ = 1;
       taken_.pop_back();
-      next->state = Waiter::State::kDone;
-      next->changed.Notify();
-    } else {
-      if (expected_ > 0) --expected_;
-      syncs = true;
+      next->Wake(Waiter::State::kDone);
     }
-    withholds_ = syncs && sync == SyncTime::kLater;
+    lock.Lock();
+    if (!returns && wants_sync && expected_ == 0) expected_ = 1;
+    if (returns && sync != SyncTime::kUsual && expected_ > 0) --expected_;
+    withholds_ = sync == SyncTime::kLater && !taken_.empty();
     if (jobs == kJobsPerLeader || sync == SyncTime::kNow) break;
     next = withholds_ ? AwaitNext(began) : FirstAdmitted();
     // A leader whose own job has not waited for a sync waits for no other's.
     if (!withholds_ && next != nullptr && next->terms.sync) break;
   }
-  if (!syncs) return;
-  Status synced;
-  Time sync_began = began;
-  if (withholds_) {
-    lock.Unlock();
-    sync_began = loop_->Now();
-    synced = node_->SyncWithheld();
-    lock.Lock();
-    withholds_ = false;
-  }
-  last_sync_ = loop_->Now() - sync_began;
-  expected_ = taken_.size() + queue_.size();
-  FinishTaken(synced);
+  return !taken_.empty();
 }
 
-Committer::Waiter* Committer::AwaitNext(Time began) {
+std::shared_ptr<Committer::Waiter> Committer::AwaitNext(Time began) {
   const Duration patience = std::min(last_sync_, kLeaderPatienceMax);
-  Waiter* next = FirstAdmitted();
+  std::shared_ptr<Waiter> next = FirstAdmitted();
   while (next == nullptr && expected_ > 0 && patience >= kLeaderPatienceMin &&
-         loop_->Now() - began < kWaitsPerGroup * patience &&
-         arrived_.WaitFor(&mutex_, patience)) {
+         loop_->Now() - began < kWaitsPerGroup * patience) {
+    if (!arrived_.WaitFor(&mutex_, patience)) expected_ = 0;
     next = FirstAdmitted();
   }
   return next;
 }
 
 void Committer::FinishTaken(const Status& status) {
-  for (Waiter* const waiter : taken_) {
+  for (const std::shared_ptr<Waiter>& waiter : taken_) {
     waiter->status = status;
-    waiter->state = Waiter::State::kDone;
-    waiter->changed.Notify();
+    waiter->Wake(Waiter::State::kDone);
   }
   taken_.clear();
 }
 
 Status Committer::AwaitGroup() {
   if (loop_->InLoop()) return Status::Ok();
-  return Run({.sync = false, .holder = kAnyHolder},
+  return Run({.sync = false, .holder = kAnyHolder, .blocks_others = true},
              [](SyncTime) { return Next::kReturns; });
 }
 

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
+#include <semaphore>
 #include <vector>
 
 #include "base/loop/combining_loop.h"
@@ -39,6 +41,8 @@ class Committer {
     bool sync = true;
     uint64_t holder = 0;   // see Hold
     bool several = false;  // it may write more than once
+    // Other callers wait until it has run, so the leader takes it at once.
+    bool blocks_others = false;
   };
 
   // Both must exist until Close has been called and all calls have returned.
@@ -68,28 +72,37 @@ class Committer {
   void Close();
 
  private:
+  // Shared, because a woken caller may return while its waker still uses it.
   struct Waiter {
     enum class State { kQueued, kLeads, kTaken, kDone };
 
+    void Wake(State next) {
+      state = next;
+      woken.release();
+    }
+
     const Terms& terms;
     const std::function<Next(node::SyncTime)>& job;
-    State state = State::kQueued;
+    std::atomic<State> state = State::kQueued;  // only kDone without mutex_
     Status status = {};
-    CondVar changed = {};
+    std::counting_semaphore<> woken{0};
   };
+  using Waiters = std::vector<std::shared_ptr<Waiter>>;
 
   bool Admits(const Terms& terms) const {
     return holder_ == 0 || terms.holder == holder_ ||
            terms.holder == kAnyHolder;
   }
-  Status Follow(Waiter* own, MutexLock* lock);
-  void Lead(Waiter* own);  // on the loop
-  void RunGroup(Waiter* own);
+  Status Follow(const std::shared_ptr<Waiter>& own);
+  Status GiveUpIfAsked(const std::shared_ptr<Waiter>& own);
+  void Lead(const std::shared_ptr<Waiter>& own);  // on the loop
+  // Returns whether the jobs in taken_ needed a sync.
+  bool RunJobs(const std::shared_ptr<Waiter>& own);
+  void FinishTaken(const Status& status);
   node::SyncTime SyncTimeOf(const Terms& terms) const REQUIRES(mutex_);
-  Waiter* FirstAdmitted() const REQUIRES(mutex_);
+  std::shared_ptr<Waiter> FirstAdmitted() const REQUIRES(mutex_);
   // The next job of the group, or null if it is time to sync.
-  Waiter* AwaitNext(Time began) REQUIRES(mutex_);
-  void FinishTaken(const Status& status) REQUIRES(mutex_);
+  std::shared_ptr<Waiter> AwaitNext(Time began) REQUIRES(mutex_);
   // Makes a queued caller the leader, if there is none.
   void Appoint() REQUIRES(mutex_);
 
@@ -107,11 +120,13 @@ class Committer {
 
   mutable Mutex mutex_;
   CondVar arrived_;
-  std::deque<Waiter*> queue_ GUARDED_BY(mutex_);
-  std::vector<Waiter*> taken_ GUARDED_BY(mutex_);  // by the leader
+  std::deque<std::shared_ptr<Waiter>> queue_ GUARDED_BY(mutex_);
   bool has_leader_ GUARDED_BY(mutex_) = false;
   bool closed_ GUARDED_BY(mutex_) = false;
-  Duration last_sync_ GUARDED_BY(mutex_) = {};
+
+  // Bound to the loop.
+  Waiters taken_;  // the jobs that have run, and whose callers still wait
+  Duration last_sync_ = {};
 };
 
 template <typename Job>

@@ -78,6 +78,14 @@ Committed NodeDb::TryCommit(const Commit& commit) {
   if (call.refused()) return StoreClosedError();
   RETURN_IF_ERROR(CheckPlainLimits(commit.writes, commit.ops, options_));
   RETURN_IF_ERROR(commit.Check());
+  // A conflict that is certain already need not wait for a group's turn.
+  if (committer_->withholds() && commit.required.empty()) {
+    const engine::ReadSet& reads = commit.reads;
+    ASSIGN_OR_RETURN(const bool holds,
+                     engine::StillHolds(*keyspace_, {reads.revision, reads.keys,
+                                                     reads.ranges}));
+    if (!holds) return std::optional<WriteResult>();
+  }
   const api::TakenAuthor author;
   const auto write = node::PlainWrite::Batch(commit.ops, author.name());
   std::optional<Committed> outcome;
@@ -87,7 +95,10 @@ Committed NodeDb::TryCommit(const Commit& commit) {
     return conflicts ? Next::kComesBack : Next::kReturns;
   };
   if (write.is_plain() && !expirer_->IsBehind()) {
-    RETURN_IF_ERROR(RunJob({.sync = Syncs(), .holder = commit.exclusive},
+    RETURN_IF_ERROR(RunJob({.sync = Syncs(),
+                            .holder = commit.exclusive,
+                            .blocks_others = commit.exclusive != 0 ||
+                                             commit.on_applied != nullptr},
                            write.quota_cost(), commit.ops.size(), job));
   }
   if (!outcome.has_value()) return ProposeCommit(commit, author.name());
@@ -244,7 +255,7 @@ StatusOr<Revision> NodeDb::BeginExclusive(uint64_t attempt) {
     newest = keyspace_->written();
     return Next::kComesBack;
   };
-  const Committer::Terms terms = {.sync = Syncs()};
+  const Committer::Terms terms = {.sync = Syncs(), .blocks_others = true};
   while (newest == Revision()) {
     if (calls()->closed()) return StoreClosedError();
     if (!committer_->TryAlone(terms, hold))
@@ -260,7 +271,8 @@ Status NodeDb::EndExclusive(uint64_t attempt) {
     committer_->Release(attempt);
     return Next::kComesBack;
   };
-  const Committer::Terms terms = {.sync = false, .holder = attempt};
+  const Committer::Terms terms = {
+      .sync = false, .holder = attempt, .blocks_others = true};
   if (committer_->TryAlone(terms, release)) return Status::Ok();
   return committer_->Run(terms, std::cref(release));
 }

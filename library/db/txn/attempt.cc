@@ -100,16 +100,30 @@ StatusOr<std::optional<Record>> Attempt::ReadKey(std::string_view key) {
 
 void Attempt::RemoveRepeatedReads() {
   if (distinct_reads_ == read_keys_.size()) return;
-  if (!std::ranges::is_sorted(read_keys_)) std::ranges::sort(read_keys_);
-  const auto repeated = std::ranges::unique(read_keys_);
+  constexpr auto kKey = &engine::ReadSet::Key::key;
+  if (!std::ranges::is_sorted(read_keys_, {}, kKey))
+    std::ranges::sort(read_keys_, {}, kKey);
+  const auto repeated = std::ranges::unique(read_keys_, {}, kKey);
+  const bool shrinks = 2 * repeated.size() > read_keys_.size();
   read_keys_.erase(repeated.begin(), repeated.end());
   distinct_reads_ = read_keys_.size();
+  if (!shrinks) return;
+  // Frees the bytes of the repeated keys. A failed allocation changes nothing.
+  auto kept = std::make_unique<std::string>();
+  for (const auto& read : read_keys_) *kept += read.key;
+  const char* at = kept->data();
+  for (auto& read : read_keys_) {
+    read.key = {at, read.key.size()};
+    at += read.key.size();
+  }
+  distinct_bytes_ = std::move(kept);
+  read_memory_.release();
 }
 
 void Attempt::AddRead(std::string_view key, Revision mod_revision) {
   constexpr size_t kUsualReads = 4, kUncheckedReads = 16384;
   if (read_keys_.empty()) read_keys_.reserve(kUsualReads);
-  read_keys_.emplace_back(key, mod_revision);
+  read_keys_.push_back({read_memory_.Copy(key), mod_revision});
   if (read_keys_.size() >= kUncheckedReads + 2 * distinct_reads_)
     RemoveRepeatedReads();
 }
@@ -215,9 +229,9 @@ Status Attempt::Put(const PutRequest& request) {
               request.ignore_lease && !IsDeleted(request.key)};
   const auto earlier = FindPut(request.key);
   if (earlier == puts_.end() || earlier->first != request.key) {
-    puts_.emplace_hint(earlier, request.key, std::move(write));
-    const auto deleted = deleted_keys_.find(request.key);
-    if (deleted != deleted_keys_.end()) deleted_keys_.erase(deleted);
+    puts_.emplace_hint(earlier, write_memory_.Copy(request.key),
+                       std::move(write));
+    deleted_keys_.erase(request.key);
     return Status::Ok();
   }
   if (request.ignore_lease) {
@@ -242,8 +256,8 @@ Status Attempt::Delete(const KeyRange& range) {
     erase_from(&deleted_keys_);
     deleted_ranges_.Add(bounds);
     hidden_.Add(bounds);
-  } else if (!deleted_ranges_.Contains(bounds.begin)) {
-    deleted_keys_.insert(bounds.begin);
+  } else if (!IsDeleted(range.key)) {
+    deleted_keys_.insert(write_memory_.Copy(range.key));
   }
   erase_from(&puts_);
   return Status::Ok();

@@ -1,9 +1,11 @@
 #pragma once
 
+#include <cstddef>
 #include <forward_list>
 #include <functional>
 #include <map>
 #include <memory>
+#include <memory_resource>
 #include <optional>
 #include <set>
 #include <string>
@@ -110,7 +112,20 @@ class Attempt {
     std::optional<Duration> ttl;
     bool ignore_lease;
   };
-  using Puts = std::map<std::string, Write, std::less<>>;
+  // Memory for keys that is freed all at once. A few keys need no allocation.
+  template <size_t kFirstBytes>
+  class Memory : public std::pmr::monotonic_buffer_resource {
+   public:
+    Memory() : monotonic_buffer_resource(first_, kFirstBytes) {}
+    std::string_view Copy(std::string_view key) {
+      auto* const copy = static_cast<char*>(allocate(key.size(), 1));
+      return {copy, key.copy(copy, key.size())};
+    }
+
+   private:
+    alignas(std::max_align_t) std::byte first_[kFirstBytes];
+  };
+  using Puts = std::pmr::map<std::string_view, Write>;
   // Each with its mod_revision, or 0 if it did not exist.
   using Keys = std::vector<std::pair<std::string, Revision>>;
   struct Requirement {
@@ -165,7 +180,10 @@ class Attempt {
   bool outdated_ = false;
   std::shared_ptr<Attempt*> for_iterators_;  // points to null once they end
 
-  Keys read_keys_;             // with a LocalStore, none for the keys of ranges
+  Memory<128> read_memory_;
+  // With a LocalStore, none for the keys of ranges.
+  std::vector<engine::ReadSet::Key> read_keys_;
+  std::unique_ptr<std::string> distinct_bytes_;  // those not in read_memory_
   size_t distinct_reads_ = 0;  // when repeated ones were last removed
   KeyIntervals read_ranges_;
   std::forward_list<KeyBounds> passed_;  // by each iterator since its last seek
@@ -177,8 +195,9 @@ class Attempt {
 
   // A put is newer than any deleted range that contains its key. A deleted key
   // is in neither.
-  Puts puts_;
-  std::set<std::string, std::less<>> deleted_keys_;
+  Memory<640> write_memory_;
+  Puts puts_{&write_memory_};
+  std::pmr::set<std::string_view> deleted_keys_{&write_memory_};
   KeyIntervals deleted_ranges_;
   // Where every stored key is known to be overwritten, so reads skip it.
   KeyIntervals hidden_;

@@ -62,7 +62,7 @@ void Attempt::ForEachWrite(const Visit& visit) {
   for (KeyBounds rest : deleted_ranges_.List()) {
     for (auto [own, end] = EntriesIn(puts_, rest); own != end; ++own) {
       if (rest.begin < own->first)
-        deleted_pieces_.push_back({rest.begin, own->first});
+        deleted_pieces_.push_back({rest.begin, std::string(own->first)});
       rest.begin = KeyAfter(own->first);
     }
     if (!rest.empty()) deleted_pieces_.push_back(std::move(rest));
@@ -70,7 +70,7 @@ void Attempt::ForEachWrite(const Visit& visit) {
   for (const KeyBounds& keys : deleted_pieces_) {
     visit(engine::PlainOp::Delete(keys.range()));
   }
-  for (const std::string& key : deleted_keys_) {
+  for (const std::string_view key : deleted_keys_) {
     visit(engine::PlainOp::Delete({.key = key}));
   }
   for (const auto& [key, write] : puts_) {
@@ -101,10 +101,11 @@ TxnRequest Attempt::Request() {
 StatusOr<std::optional<WriteResult>> Attempt::CommitLocally(
     LocalStore::Commit commit) {
   LocalAccess::StoredKeys stored(*local_);
-  std::vector<engine::ReadSet::Key> keys;
-  keys.reserve(read_keys_.size());
-  for (const auto& [key, seen] : read_keys_)
-    keys.push_back({stored(key), seen});
+  std::vector<engine::ReadSet::Key> prefixed;
+  if (stored.adds_prefix()) {
+    prefixed = read_keys_;
+    for (auto& read : prefixed) read.key = stored(read.key);
+  }
   std::vector<KeyRange> ranges;
   for (const KeyBounds& each : ListReadRanges()) {
     ranges.push_back(stored(each.range()));
@@ -113,9 +114,9 @@ StatusOr<std::optional<WriteResult>> Attempt::CommitLocally(
   AddOwnCompares(&compares);
   for (Compare& compare : compares) compare.range = stored(compare.range);
 
-  constexpr size_t kUsualBytes = 512;
+  constexpr size_t kUsualOpBytes = 64;
   std::string ops;
-  ops.reserve(kUsualBytes);
+  ops.reserve(kUsualOpBytes * write_count());
   ForEachWrite([&](engine::PlainOp op) {
     const KeyRange range = stored(op.range());
     op.key = range.key;
@@ -123,8 +124,8 @@ StatusOr<std::optional<WriteResult>> Attempt::CommitLocally(
     engine::AppendOp(&ops, op);
   });
   commit.required = std::span(compares).first(required_.size());
-  commit.reads = {revision_, keys, ranges,
-                  std::span(compares).subspan(required_.size())};
+  commit.reads = {revision_, stored.adds_prefix() ? prefixed : read_keys_,
+                  ranges, std::span(compares).subspan(required_.size())};
   commit.count_range = [this](size_t index) -> StatusOr<int64_t> {
     ASSIGN_OR_RETURN(
         const RangeResult counted,
@@ -138,23 +139,24 @@ StatusOr<std::optional<WriteResult>> Attempt::CommitLocally(
 
 Footprint Attempt::FootprintUnder(const std::string& prefix) {
   Footprint keys{.revision = revision_};
-  const auto one = [&](const std::string& key) {
-    return KeyBounds{prefix + key, KeyAfter(prefix + key)};
+  const auto one = [&](std::string_view key) {
+    return KeyBounds::OfKey(std::string(prefix).append(key));
   };
   KeyIntervals ranges;
   for (const KeyBounds& range : ListReadRanges()) ranges.Add(range);
   for (const auto& [range, count] : noted_ranges_) ranges.Add(range);
   RemoveRepeatedReads();
-  for (const Keys* read : {&read_keys_, &noted_keys_}) {
-    for (const auto& [key, seen] : *read) {
-      if (!ranges.Contains(key)) keys.reads.push_back(one(key));
-    }
-  }
+  const auto add_read = [&](std::string_view key) {
+    if (!ranges.Contains(key)) keys.reads.push_back(one(key));
+  };
+  for (const auto& [key, seen] : read_keys_) add_read(key);
+  for (const auto& [key, seen] : noted_keys_) add_read(key);
   for (const KeyBounds& range : ranges.List()) {
     keys.reads.push_back(IntervalUnder(prefix, range));
   }
   for (const auto& [key, write] : puts_) keys.writes.push_back(one(key));
-  for (const std::string& key : deleted_keys_) keys.writes.push_back(one(key));
+  for (const std::string_view key : deleted_keys_)
+    keys.writes.push_back(one(key));
   for (const KeyBounds& range : deleted_ranges_.List()) {
     keys.writes.push_back(IntervalUnder(prefix, range));
   }

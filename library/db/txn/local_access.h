@@ -41,6 +41,7 @@ class LocalAccess {
     explicit StoredKeys(const LocalAccess& access)
         : prefix_(access.inner_.prefix) {}
 
+    bool adds_prefix() const { return !prefix_.empty(); }
     // An empty key stays empty, for the store to refuse.
     std::string_view operator()(std::string_view key) {
       if (prefix_.empty() || key.empty()) return key;

@@ -156,6 +156,7 @@ class RetryingTransaction final : public Transaction {
   }
 
   StatusOr<Outcome> Step();
+  bool MayWait();
   StatusOr<Outcome> TryCommit();
   // Returns nullopt after a conflict.
   StatusOr<std::optional<Outcome>> Send();
@@ -249,7 +250,7 @@ StatusOr<Transaction::Outcome> RetryingTransaction::Step() {
   }
   const bool needs_turn =
       !exclusive_ && (queued_ || local() == nullptr || !queue_->empty() ||
-                      Priority::MayHaveClaims(db_, queue_, queue_->Now()));
+                      Priority::MayHaveClaims(db_, queue_, began_));
   if (!outdated && !needs_turn) {
     ASSIGN_OR_RETURN(const std::optional<Outcome> committed, Send());
     if (committed.has_value()) return *committed;
@@ -288,14 +289,17 @@ StatusOr<std::optional<Transaction::Outcome>> RetryingTransaction::Send() {
       Outcome{.revision = written->revision, .unchanged = written->unchanged});
 }
 
+// An earlier transaction may be waiting for this one: because this one has
+// priority, or because it runs inside that one's function.
+bool RetryingTransaction::MayWait() {
+  return !priority_.held() &&
+         (current_attempt == 0 ||
+          !queue_->attempts().HasTurn(current_attempt & ~kOutsideBit));
+}
+
 StatusOr<Transaction::Outcome> RetryingTransaction::TryCommit() {
   const TurnQueue::Turn turn = queue_->Poll(&place_);
-  // An earlier transaction may be waiting for this one: because this one has
-  // priority, or because it runs inside that one's function.
-  const bool may_wait =
-      !priority_.held() &&
-      (current_attempt == 0 ||
-       !queue_->attempts().HasTurn(current_attempt & ~kOutsideBit));
+  const bool may_wait = MayWait();
   if (may_wait && turn.pause > Duration()) return Waiting(turn.pause);
   if (turn.stale) return Retry();
   if (may_wait) {
@@ -311,7 +315,12 @@ StatusOr<Transaction::Outcome> RetryingTransaction::TryCommit() {
 StatusOr<Transaction::Outcome> RetryingTransaction::Retry() {
   phase_ = Phase::kRetrying;
   if (attempts_ >= attempts_max_) return TooManyConflicts(attempts_max_);
-  queue_->Poll(&place_);  // keeps the place from expiring
+  // This keeps the place from expiring.
+  const Duration blocked = queue_->Poll(&place_).pause;
+  // An attempt before its turn would be wasted, and a local one needs no head
+  // start.
+  if (blocked > Duration() && local() != nullptr && MayWait())
+    return Waiting(blocked);
   const bool starving = priority_.idle() && losses_.Starving(queue_->Now());
   if (starving) losses_.TookPriority();
   if (starving || !priority_.idle()) {
