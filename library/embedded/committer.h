@@ -48,10 +48,14 @@ class Committer {
   // Both must exist until Close has been called and all calls have returned.
   Committer(node::Node* node, CombiningLoop* loop) : node_(node), loop_(loop) {}
 
-  // Calls `job(node::SyncTime)`, which returns a Next, if it can without
-  // waiting for another writer's sync. Returns whether it has.
+  // Calls `job(node::SyncTime)`, which returns a Next, if `may_run()`, and if
+  // it can without waiting for another writer's sync. Returns whether it has.
+  template <typename Job, typename Condition>
+  bool TryAlone(const Terms& terms, const Job& job, const Condition& may_run);
   template <typename Job>
-  bool TryAlone(const Terms& terms, const Job& job);
+  bool TryAlone(const Terms& terms, const Job& job) {
+    return TryAlone(terms, job, [] { return true; });
+  }
   // Waits for the job's turn. After an error, the job has either not run, or
   // its writes are not known to be durable. REQUIRES: not on the loop
   Status Run(const Terms& terms,
@@ -129,9 +133,9 @@ class Committer {
   Duration last_sync_ = {};
 };
 
-template <typename Job>
-bool Committer::TryAlone(const Terms& terms,
-                         const Job& job) NO_THREAD_SAFETY_ANALYSIS {
+template <typename Job, typename Condition>
+bool Committer::TryAlone(const Terms& terms, const Job& job,
+                         const Condition& may_run) NO_THREAD_SAFETY_ANALYSIS {
   if (contended_ || (terms.sync && (expected_ > 1 || terms.several)))
     return false;
   struct Unlock {
@@ -147,6 +151,7 @@ bool Committer::TryAlone(const Terms& terms,
     }
     unlock.mutex = &unsynced_;
   }
+  if (!may_run()) return false;
   bool ran = false;
   loop_->RunIfIdle([&] {
     ran = Admits(terms);

@@ -305,11 +305,14 @@ template <typename Job>
 Status NodeDb::RunJob(const Committer::Terms& terms, uint64_t cost,
                       uint64_t bytes, const Job& job) {
   if (replicated_ || !node_->TakesPlainWrites()) return Status::Ok();
-  const uint64_t memtable_bytes = store_->memtable_bytes();
-  const uint64_t left =
-      node::QuotaRoom(quota_->bytes(), store_).Left(memtable_bytes);
-  if (cost < left && !quota_->IsWarningDue(left) &&
-      gate_.IsClear(memtable_bytes) && committer_->TryAlone(terms, job)) {
+  const auto has_room = [&] {
+    const uint64_t memtable_bytes = store_->memtable_bytes();
+    const uint64_t left =
+        node::QuotaRoom(quota_->bytes(), store_).Left(memtable_bytes);
+    return cost < left && !quota_->IsWarningDue(left) &&
+           gate_.IsClear(memtable_bytes);
+  };
+  if (committer_->TryAlone(terms, job, has_room)) {
     NoteWrite(cost);
     return Status::Ok();
   }

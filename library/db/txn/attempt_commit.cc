@@ -36,7 +36,7 @@ std::vector<Compare> Attempt::Requirements() const {
 
 const std::vector<KeyBounds>& Attempt::ListReadRanges() {
   for (const KeyBounds& passed : passed_) read_ranges_.Add(passed);
-  listed_ranges_ = read_ranges_.List();
+  if (!read_ranges_.empty()) listed_ranges_ = read_ranges_.List();
   return listed_ranges_;
 }
 

@@ -13,17 +13,21 @@ uint64_t OpenAttempts::Open(bool has_turn) {
   // Of the process, because a function may also write to another Db.
   static std::atomic<uint64_t> last_id = 0;
   const uint64_t id = ++last_id;
+  uint64_t free = 0;
+  if (!has_turn && SlotOf(id).compare_exchange_strong(free, id)) return id;
   const MutexLock lock(&mutex_);
   has_turn_[id] = has_turn;
   return id;
 }
 
 void OpenAttempts::Close(uint64_t id) {
+  if (SlotOf(id) == id) return SlotOf(id).store(0, std::memory_order_release);
   const MutexLock lock(&mutex_);
   has_turn_.erase(id);
 }
 
 bool OpenAttempts::IsOpen(uint64_t id) {
+  if (id != 0 && SlotOf(id) == id) return true;
   const MutexLock lock(&mutex_);
   return has_turn_.contains(id);
 }

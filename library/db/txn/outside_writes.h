@@ -1,5 +1,7 @@
 #pragma once
 
+#include <array>
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <utility>
@@ -56,6 +58,12 @@ class OpenAttempts {
   bool HasTurn(uint64_t id);
 
  private:
+  std::atomic<uint64_t>& SlotOf(uint64_t id) {
+    return firsts_[id % firsts_.size()];
+  }
+
+  // An attempt without a turn takes its slot if that is free, and no lock.
+  std::array<std::atomic<uint64_t>, 64> firsts_ = {};
   Mutex mutex_;
   std::map<uint64_t, bool> has_turn_ GUARDED_BY(mutex_);
 };

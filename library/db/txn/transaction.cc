@@ -331,6 +331,14 @@ StatusOr<Transaction::Outcome> RetryingTransaction::Retry() {
   return Outcome{.kind = Outcome::Kind::kRetry};
 }
 
+Status CheckOptions(const Db* db, const TransactionOptions& options) {
+  if (db == nullptr) return InvalidArgumentError("a transaction needs a Db");
+  if (options.attempts_max < 1) {
+    return InvalidArgumentError("a transaction needs at least one attempt");
+  }
+  return Status::Ok();
+}
+
 }  // namespace
 
 Attempt& AttemptOf(Transaction& txn) {
@@ -343,10 +351,7 @@ Attempt& AttemptOf(Transaction& txn) {
 
 StatusOr<std::unique_ptr<Transaction>> Transaction::Begin(
     Db* db, const TransactionOptions& options) try {
-  if (db == nullptr) return InvalidArgumentError("a transaction needs a Db");
-  if (options.attempts_max < 1) {
-    return InvalidArgumentError("a transaction needs at least one attempt");
-  }
+  RETURN_IF_ERROR(api::CheckOptions(db, options));
   auto txn =
       std::make_unique<api::RetryingTransaction>(db, options.attempts_max);
   if (options.exclusive) RETURN_IF_ERROR(txn->MakeExclusive());
@@ -406,7 +411,13 @@ StatusOr<Revision> Transact(Db* db,
                             const std::function<Status(Transaction&)>& body,
                             const TransactionOptions& options) {
   if (body == nullptr) return InvalidArgumentError("Transact needs a function");
-  ASSIGN_OR_RETURN(const auto txn, Transaction::Begin(db, options));
+  RETURN_IF_ERROR(api::CheckOptions(db, options));
+  // Unlike Begin, this allocates nothing.
+  std::optional<api::RetryingTransaction> txn;
+  RETURN_IF_ERROR(Contain([&] {
+    txn.emplace(db, options.attempts_max);
+    return options.exclusive ? txn->MakeExclusive() : Status::Ok();
+  }));
   while (true) {
     {
       const api::AttemptScope scope(txn->attempt());
