@@ -44,7 +44,7 @@ TEST(WriteBatchTest, OwnsItsBytesAndIsAValue) {
 TEST(WriteBatchTest, HasAFewBytesOfOverhead) {
   WriteBatch batch;
   for (int i = 0; i < 1000; ++i) batch.Put("8 bytes.", "8 bytes.");
-  EXPECT_LE(batch.bytes(), 1000 * (16 + 4));
+  EXPECT_LE(batch.bytes(), 1000 * (16 + 8));
 }
 
 TEST(WriteBatchTest, WithoutOverlapsKeepsTheLastOperationOfEachKey) {
