@@ -124,7 +124,9 @@ TEST_F(SortedLoadTest, AKeyOutOfOrderFollowsThePiece) {
 }
 
 TEST_F(SortedLoadTest, ATooLargePutEndsTheLoadAfterThePutsBeforeIt) {
-  const auto db = Open(&env_);
+  DbOptions options = LoadOptions(&env_);
+  options.max_request_bytes = 1 << 20;
+  const auto db = Db::Open("/data", options).value();
   BulkLoader loader(db.get());
   CHECK_OK(PutSorted(&loader, 0, kLoadPuts));
   CHECK_OK(loader.Put(SortedKey(kLoadPuts), std::string(4 << 20, 'v')));

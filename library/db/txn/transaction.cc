@@ -72,6 +72,8 @@ class RetryingTransaction final : public Transaction {
 
   // Call at most once, before any other method.
   Status MakeExclusive();
+  // Returns once what the attempt has read is durable.
+  Status End(Revision committed);
 
   StatusOr<std::optional<Record>> Get(std::string_view key) override {
     return WhileOpen([&] { return attempt_->Get(key); });
@@ -148,8 +150,6 @@ class RetryingTransaction final : public Transaction {
     queue_->attempts().Close(attempt_id_);
     phase_ = Phase::kCommitting;
   }
-  // Returns once what the attempt has read is durable.
-  Status End(Revision committed);
   void EnterQueue();
   static Outcome Waiting(Duration pause) {
     return {.kind = Outcome::Kind::kWaiting, .pause = pause};
@@ -419,10 +419,15 @@ StatusOr<Revision> Transact(Db* db,
     return options.exclusive ? txn->MakeExclusive() : Status::Ok();
   }));
   while (true) {
+    Status done;
     {
       const api::AttemptScope scope(txn->attempt());
-      Status done = body(*txn);
-      if (!done.ok() && !txn->outdated()) return done;
+      done = body(*txn);
+    }
+    if (!done.ok() && !txn->outdated()) {
+      // The error is a result too, and may rest on a write that was lost.
+      RETURN_IF_ERROR(txn->End(Revision()));
+      return done;
     }
     ASSIGN_OR_RETURN(const auto outcome, txn->Commit(Duration::max()));
     if (outcome.kind == Transaction::Outcome::Kind::kCommitted) {
