@@ -43,7 +43,8 @@ Status Committer::Run(const Terms& terms,
     RETURN_IF_ERROR(Follow(own));
     if (own->state == Waiter::State::kDone) return own->status;
     std::unique_ptr<Committer, decltype(leave)> thrown(this, leave);
-    if (!loop_->RunIfIdle([&] { Lead(own); })) {
+    FaultDomain::Critical([&] {
+      if (loop_->RunIfIdle([&] { Lead(own); })) return;
       bool done = false;
       loop_->RunUntilDone(&done, [&] {
         loop_->Post([&] {
@@ -51,7 +52,7 @@ Status Committer::Run(const Terms& terms,
           done = true;
         });
       });
-    }
+    });
     std::ignore = thrown.release();
   }
 }

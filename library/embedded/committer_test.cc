@@ -99,6 +99,15 @@ TEST_F(CommitterTest, NoReadSeesAWriteBeforeItsSync) {
   during_sync_ = nullptr;
 }
 
+TEST_F(CommitterTest, AFunctionCanPassOnTheRevisionsThatItReads) {
+  const auto body = [&](Transaction& txn) -> Status {
+    ASSIGN_OR_RETURN(const auto now, txn.Get("n"));
+    if (now) RETURN_IF_ERROR(db_->Get("n", (*now)->mod_revision).status());
+    return AddOne(txn);
+  };
+  SyncsOf([&] { return Transact(db_.get(), body).status(); });
+}
+
 TEST_F(CommitterTest, AFailedSyncShowsAndAcknowledgesNothingOfItsGroup) {
   during_sync_ = [] {
     std::this_thread::sleep_for(std::chrono::milliseconds(3));
@@ -168,7 +177,9 @@ TEST_F(CommitterTest, AnExclusiveTransactionHoldsBackEveryChangeOfKeys) {
     EXPECT_TRUE(Eventually([&] { return started == 4; }));
     // These pass through the log, behind whatever the rivals have proposed.
     for (int i = 0; i < 20; ++i) RETURN_IF_ERROR(db_->GrantLease(60).status());
+    std::jthread([&] { EXPECT_TRUE(db_->Txn({}).ok()); }).join();
     const OutsideTransaction deliberate;
+    EXPECT_EQ(db_->Purge({.key = "a"}).status().reason(), Reason::kOwnWrite);
     EXPECT_EQ(db_->Put("a", "").status().reason(), Reason::kOwnWrite);
     EXPECT_EQ(db_->RevokeLease(lease).reason(), Reason::kOwnWrite);
     EXPECT_EQ(
@@ -196,10 +207,15 @@ TEST_F(CommitterTest, AnExclusiveTransactionHoldsBackEveryChangeOfKeys) {
 TEST_F(CommitterTest, AnExclusiveTransactionOutlastsADeadline) {
   using Clock = std::chrono::system_clock;
   CHECK_OK(db_->Put("n", "1", std::chrono::milliseconds(300)).status());
+  const LeaseId lease = db_->GrantLease(2).value();
   const Timestamp overdue = Clock::now() + std::chrono::milliseconds(1500);
   const auto body = [&](Transaction& txn) {
     EXPECT_TRUE(Eventually([&] { return Clock::now() > overdue; }));
     RETURN_IF_ERROR(db_->Get("n").status());
+    // Another thread's read of another key does not wait either.
+    std::jthread([&] { EXPECT_EQ(Number(db_->Get("other")), 0); }).join();
+    EXPECT_TRUE(Eventually([&] { return !db_->GetLease(lease).ok(); }));
+    EXPECT_EQ(db_->KeepLeaseAlive(lease).status().code(), Code::kNotFound);
     txn.Put("n", "7");
     return Status::Ok();
   };

@@ -30,6 +30,7 @@ StatusOr<EraseResult> NodeDb::Forget(const PurgeRequest& request) {
   const Call call(calls());
   if (call.refused()) return StoreClosedError();
   if (InCallback()) return WouldDeadlock("Purge");
+  RETURN_IF_ERROR(RefuseOwnHold());
   // keep_bytes cannot measure history after the purge has compacted it.
   if (!loop_->InLoop() && options_.auto_compaction.keep_bytes > 0) {
     auto_compaction_->CheckGrowth(/*waits=*/true);

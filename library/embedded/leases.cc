@@ -26,9 +26,19 @@ StatusOr<LeaseId> NodeDb::GrantLease(int64_t ttl_seconds, LeaseId id) {
 StatusOr<int64_t> NodeDb::KeepLeaseAlive(LeaseId id) {
   const Call call(calls());
   if (call.refused()) return StoreClosedError();
-  return Await<StatusOr<int64_t>>("KeepLeaseAlive", [&](const auto& reply) {
-    node_->RenewLease(id, reply);
-  });
+  const auto renew = [&](Duration timeout) {
+    return Await<StatusOr<int64_t>>(
+        "KeepLeaseAlive",
+        [&](const auto& reply) { node_->RenewLease(id, reply); }, timeout);
+  };
+  if (!CallerHoldsWrites()) return renew(Duration::max());
+  // That delete waits for the caller's exclusive transaction.
+  while (true) {
+    ASSIGN_OR_RETURN(const Duration left, node_->LeaseTimeLeft(id));
+    if (left <= Duration()) return errors::LeaseNotFound();
+    StatusOr<int64_t> renewed = renew(FaultDomain::kPoll);
+    if (renewed.status().code() != Code::kDeadlineExceeded) return renewed;
+  }
 }
 
 Status NodeDb::RevokeLease(LeaseId id) {

@@ -171,13 +171,12 @@ TEST_F(SortedLoadTest, AReaderTakesNoWriteThatFollowsALoadItLacks) {
   struct PausingEnv : FakeEnv {
     StatusOr<std::unique_ptr<File>> Open(const std::string& path,
                                          OpenMode mode) override {
-      if (std::this_thread::get_id() == reader && path.ends_with(".wal") &&
-          before_log != nullptr) {
-        std::exchange(before_log, nullptr)();
-      }
+      if (mode == OpenMode::kReadOnly && path.ends_with(".wal") &&
+          armed.exchange(false))
+        before_log();
       return FakeEnv::Open(path, mode);
     }
-    const std::thread::id reader = std::this_thread::get_id();
+    std::atomic<bool> armed = false;
     std::function<void()> before_log;
   } env;
   const auto db = Open(&env);
@@ -186,8 +185,9 @@ TEST_F(SortedLoadTest, AReaderTakesNoWriteThatFollowsALoadItLacks) {
     LoadSorted(db.get());
     CHECK_OK(db->Put("a", "after"));
   };
+  env.armed = true;
   const auto reader = Open(&env, /*read_only=*/true);
-  ASSERT_TRUE(env.before_log == nullptr);
+  ASSERT_FALSE(env.armed);
   EXPECT_EQ((*reader->Get("a").value())->value,
             CountSorted(reader.get()) == kLoadPuts ? "after" : "before");
   CHECK_OK(reader->Refresh());

@@ -12,7 +12,15 @@ namespace strata::embed {
 
 Status NodeDb::BeforeRead(const KeyRange& range, Revision revision) const {
   if (replicated_) RETURN_IF_ERROR(BeforeKeylessRead());
-  if (revision > Revision() || !expirer_->IsBehind()) return Status::Ok();
+  if (revision > Revision()) {
+    // A transaction's function may pass on a revision that it has seen early.
+    const bool early = keyspace_ != nullptr &&
+                       revision > keyspace_->revision() &&
+                       revision <= keyspace_->written() &&
+                       !api::views_see_withheld && !InCallback();
+    return early ? committer_->AwaitGroup() : Status::Ok();
+  }
+  if (!expirer_->IsBehind()) return Status::Ok();
   return AwaitExpiry({range}, options_.local_reads);
 }
 
@@ -23,6 +31,17 @@ Status NodeDb::AwaitExpiry(const std::vector<KeyRange>& ranges,
   if (!expirer_->IsBehind() || InCallback() || CallerHoldsWrites() ||
       (local && !expirer_->HoldsLocalReads())) {
     return Status::Ok();
+  }
+  if (committer_->holder() != 0) {
+    // No key expires now, so it waits only if one of its own is overdue.
+    etcdserverpb::TxnRequest own;
+    for (const KeyRange& range : ranges) {
+      etcdserverpb::Compare* const compare = own.add_compare();
+      compare->set_key(std::string(range.key));
+      compare->set_range_end(std::string(range.end));
+    }
+    return Await<Status>(
+        "a read", [&](const auto& reply) { expirer_->Await(own, reply); });
   }
   return Await<Status>(
       "a read", [&](const auto& reply) { expirer_->Await(ranges, reply); });

@@ -103,6 +103,9 @@ Committed NodeDb::TryCommit(const Commit& commit) {
   }
   if (!outcome.has_value()) return ProposeCommit(commit, author.name());
   if (!outcome->ok()) return ExplainFullDisk(outcome->status());
+  // It has logged nothing, so it has not met the failure of an earlier sync.
+  if (commit.ops.empty() && (*outcome)->has_value())
+    RETURN_IF_ERROR(AwaitDurable((**outcome)->revision));
   return *std::move(outcome);
 }
 

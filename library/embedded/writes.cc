@@ -89,8 +89,14 @@ std::optional<StatusOr<node::PlainWrite::Result>> NodeDb::WriteNow(
 
 StatusOr<node::ApplyResult> NodeDb::Write(InternalRaftRequest* request,
                                           const node::WriteTerms& terms) {
-  if (node::NeedsTime(*request) && !terms.passes_hold)
+  if (committer_->holder() != 0 && node::NeedsTime(*request) &&
+      !terms.passes_hold && !InCallback()) {
     RETURN_IF_ERROR(RefuseOwnHold());
+    // The node would hold it too, but this wait can be interrupted.
+    RETURN_IF_ERROR(committer_->Run({.sync = false}, [](node::SyncTime) {
+      return Committer::Next::kComesBack;
+    }));
+  }
   RETURN_IF_ERROR(
       CheckQuota(node::QuotaCost(*request), request->ByteSizeLong()));
   StatusOr<node::ApplyResult> result = Propose(request, terms);
@@ -245,8 +251,10 @@ StatusOr<node::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
   const uint64_t bytes = request->ByteSizeLong();
   // The flusher cannot wait for itself, nor the log for the flusher.
   const bool on_loop = loop_->InLoop();
-  const bool may_wait = !on_loop && !flusher_->InLoop() && !terms.passes_hold &&
-                        !CallerHoldsWrites();
+  // The writes that wait for an exclusive transaction may have filled the gate.
+  const bool passes = terms.passes_hold ||
+                      (committer_->holder() != 0 && !node::NeedsTime(*request));
+  const bool may_wait = !on_loop && !flusher_->InLoop() && !passes;
   RETURN_IF_ERROR(gate_.Enter(bytes, may_wait));
   const WriteGate::Entered entered{&gate_, bytes};
   bool done = false;
@@ -358,9 +366,11 @@ StatusOr<TxnResult> NodeDb::Txn(const TxnRequest& request) {
     return node_->Probe(proposal->txn(), options_.max_txn_ops);
   const api::TakenAuthor author;
   author.SetIn(proposal->mutable_txn());
-  StatusOr<TxnResult> result = WriteFor<TxnResult>(
-      proposal.get(),
-      {.passes_hold = CallerHoldsWrites() && !engine::HasWrite(request)});
+  const bool passes_hold = committer_->holder() != 0 &&
+                           !engine::HasWrite(request) &&
+                           (!expirer_->IsBehind() || CallerHoldsWrites());
+  StatusOr<TxnResult> result =
+      WriteFor<TxnResult>(proposal.get(), {.passes_hold = passes_hold});
   if (result.ok()) proposal.Keep();
   return result;
 }

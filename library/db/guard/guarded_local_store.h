@@ -38,6 +38,10 @@ class GuardedLocalStore final : public LocalStore {
   }
   // As a read, it is admitted without a reserve of memory.
   Status EndExclusive(uint64_t attempt) override {
+    // The hold has ended with a store that has failed.
+    if constexpr (requires { guard_->domain(); }) {
+      if (guard_->domain()->failed()) return Status::Ok();
+    }
     return Run(CallKind::kRead, &LocalStore::EndExclusive, attempt);
   }
 

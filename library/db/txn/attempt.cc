@@ -310,6 +310,12 @@ Status Attempt::DeleteExceptLocks(const KeyRange& range) {
   return Status::Ok();
 }
 
+void Attempt::DropWrites() {
+  puts_.clear();
+  deleted_keys_.clear();
+  write_memory_.release();
+}
+
 void Attempt::Require(const Compare& condition) {
   required_.push_back({condition, std::string(condition.range.key),
                        std::string(condition.range.end),

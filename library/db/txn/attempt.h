@@ -67,6 +67,8 @@ class Attempt {
   StatusOr<RevertResult> Revert(Transaction& txn, const RevertOptions& options);
   // Their later moves fail.
   void EndIterators();
+  // Frees their memory.
+  void DropWrites();
 
   // Waits until the Db's own calls can read revision(), and keeps it so. After
   // an error they fail.

@@ -95,9 +95,12 @@ class RetryingTransaction final : public Transaction {
     Buffer([&] { return attempt_->Delete(range); });
   }
   Status DeleteExceptLocks(const KeyRange& range) override {
+    // Its calls of the Db must not wait for this transaction's own hold.
+    const AttemptScope scope(exclusive_ ? attempt_id_ : current_attempt);
     return WhileOpen([&] { return attempt_->DeleteExceptLocks(range); });
   }
   StatusOr<RevertResult> Revert(const RevertOptions& options) override {
+    const AttemptScope scope(exclusive_ ? attempt_id_ : current_attempt);
     return WhileOpen([&] { return attempt_->Revert(*this, options); });
   }
   void Require(const Compare& condition) override {
@@ -199,6 +202,7 @@ Status RetryingTransaction::End(Revision committed) {
   CloseAttempt();
   phase_ = Phase::kEnded;
   // All writers wait for this call, so it outlasts a shortage.
+  if (exclusive_) attempt_->DropWrites();
   while (exclusive_ && !db_->closed() &&
          IsShortage(local_.store()->EndExclusive(attempt_id_))) {
   }
