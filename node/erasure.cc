@@ -7,6 +7,7 @@
 #include "base/format.h"
 #include "base/mutex.h"
 #include "engine/history/state/kept_state.h"
+#include "engine/store/change_reader.h"
 #include "engine/store/pinned_reader.h"
 #include "node/cluster/members/member_context.h"
 #include "node/directory/snapshotter.h"
@@ -159,11 +160,9 @@ void Erasure::ReadRevision() {
   result_.revision = at;
   applied_ = deps_.store->applied();
   if (at == Revision()) return;
-  // This fails if a later compaction has removed those deletes too.
-  const auto list = deps_.store->ReadChanges({.from = at, .end = at + 1});
-  result_.keeps_deleted_keys =
-      list.ok() &&
-      std::ranges::any_of(list->changes, &engine::Change::tombstone);
+  const StatusOr<bool> deletes = engine::DeletesAny(
+      *deps_.store, at, [](std::string_view) { return true; });
+  result_.keeps_deleted_keys = deletes.ok() && *deletes;
 }
 
 void Erasure::ShrinkDatabase() {

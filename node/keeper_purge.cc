@@ -9,6 +9,7 @@
 #include "engine/history/keep_requests.h"
 #include "engine/history/read/past_tally.h"
 #include "engine/history/state/kept_state.h"
+#include "engine/store/change_reader.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
 #include "node/auth/auth.h"
@@ -24,14 +25,9 @@ namespace {
 // Well below the clients' default timeouts.
 constexpr Duration kPurgeCountTime = std::chrono::seconds(2);
 
-StatusOr<bool> DeletesAny(const engine::Store& store, Revision revision,
-                          const std::vector<engine::PurgedName>& names) {
-  ASSIGN_OR_RETURN(
-      const engine::ChangeList list,
-      store.ReadChanges({.from = revision, .end = revision + 1, .held = true}));
-  return std::ranges::any_of(list.changes, [&](const engine::Change& change) {
-    std::string_view key;
-    if (!change.tombstone || !engine::DecodeKey(change.kv, &key)) return false;
+StatusOr<bool> DeletesNamed(const engine::Store& store, Revision revision,
+                            const std::vector<engine::PurgedName>& names) {
+  return engine::DeletesAny(store, revision, [&](std::string_view key) {
     const auto after = std::ranges::partition_point(
         names, [key](const auto& each) { return each.name <= key; });
     return after != names.begin() && SpanOf(after[-1]).Contains(key);
@@ -110,7 +106,7 @@ void Keeper::ChooseRevision(const Job& job) {
     return job->done(space);
   job->result.revision = store_->revision();
   const StatusOr<bool> named =
-      DeletesAny(*store_, job->result.revision, job->names);
+      DeletesNamed(*store_, job->result.revision, job->names);
   if (!named.ok()) return job->done(named.status());
   if (!*named) return PostCount(job);
   const auto request = std::make_shared<etcdserverpb::InternalRaftRequest>();

@@ -105,6 +105,12 @@ std::optional<SummaryRow> SummaryOf(std::span<const JournalEntry> entries) {
 
 void AddEpochs(std::span<const JournalEntry> entries, Progress* progress) {
   Epoch epoch = {.born = kNever};
+  // A revision that the last call has begun stays in its epoch.
+  if (std::vector<Epoch>& all = progress->epochs;
+      !all.empty() && all.back().until == entries.front().id.main) {
+    epoch = all.back();
+    all.pop_back();
+  }
   for (const JournalEntry& entry : entries) {
     if (std::cmp_greater_equal(epoch.changes, kJournalBlockEntries) &&
         entry.id.main != epoch.until)

@@ -34,8 +34,8 @@ class Editor {
   // REQUIRES: `version` sorts after the last added version, which is of the
   // same run
   Status AddVersion(uint64_t run, Version version);
-  // REQUIRES: `entries` come after all entries that the journal already has,
-  // and this is the first call on this object
+  // Only the first call on this object fills up the journal's last block.
+  // REQUIRES: `entries` come after all entries that the journal already has
   Status AppendToJournal(std::vector<JournalEntry> entries);
 
   // These replace a block by blocks with `items`, or erase it if there are

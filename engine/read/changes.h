@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string_view>
 #include <vector>
@@ -43,6 +44,9 @@ struct ChangeRequest {
   // this many of its changes, and begins at the change `from_sub` of `from`.
   uint32_t max_of_revision = UINT32_MAX;
   uint32_t from_sub = 0;
+  // If set, is shown each change in order, without its stamp. One that it
+  // rejects counts towards the limits, but is not listed and takes no memory.
+  std::function<bool(const Change&)> wanted = nullptr;
 };
 
 struct ChangeList {

@@ -74,9 +74,10 @@ Status ReadStored(const ChangeRequest& request, const View& view, Revision end,
     count = main == last ? count + 1 : 1;
     last = main;
     change.kv = iterator->value();
-    if (copies != nullptr) change.kv = copies->Copy(change.kv);
     RETURN_IF_ERROR(DecodeKeyValue(change.kv).status());
     size->Add(change.kv);
+    if (request.wanted && !request.wanted(change)) continue;
+    if (copies != nullptr) change.kv = copies->Copy(change.kv);
     list->changes.push_back(change);
   }
   list->next = std::max(end, request.from);
@@ -98,13 +99,14 @@ Status ReadRecent(const ChangeRequest& request, const ReadState& state,
         list->next_sub = change.id().sub;
         return Status::Ok();
       }
-      std::string_view row = change.row();
+      Change found = {change.id(), change.tombstone(), change.row()};
+      size->Add(found.kv);
+      if (request.wanted && !request.wanted(found)) continue;
       if (!change.stays()) {
         if (copies == nullptr) copies = AddArena(list);
-        row = copies->Copy(row);
+        found.kv = copies->Copy(found.kv);
       }
-      list->changes.push_back({change.id(), change.tombstone(), row});
-      size->Add(row);
+      list->changes.push_back(found);
     }
   }
   return Status::Ok();

@@ -29,6 +29,8 @@ constexpr size_t kScanShare = 16;
 // first bounds its memory, and the second a hold of the lock.
 constexpr size_t kMaxListedChanges = 1 << 15;
 constexpr uint64_t kMaxListedOfRecord = limits::kRangeChunkKeys;
+// The changes of other keys show what a scan wastes, and this many are enough.
+constexpr uint32_t kMaxStraysOfRevision = 4096;
 
 Revision RevisionOfChange(const KeyState& change) { return change.id.main; }
 
@@ -54,6 +56,26 @@ StatusOr<std::string_view> ListedRow(const ReadState& state,
 }
 
 }  // namespace
+
+StatusOr<bool> DeletesAny(
+    const Store& store, Revision revision,
+    const std::function<bool(std::string_view)>& matches) {
+  bool found = false;
+  const auto note = [&](const Change& change) {
+    std::string_view key;
+    found = found ||
+            (change.tombstone && DecodeKey(change.kv, &key) && matches(key));
+    return false;
+  };
+  RETURN_IF_ERROR(store
+                      .ReadChanges({.from = revision,
+                                    .end = revision + 1,
+                                    .held = true,
+                                    .unstamped = true,
+                                    .wanted = note})
+                      .status());
+  return found;
+}
 
 ChangeReader::ChangeReader(std::span<const KeyRange> ranges) {
   std::vector<KeyRange> sorted(ranges.begin(), ranges.end());
@@ -94,7 +116,15 @@ StatusOr<ChangeList> ChangeReader::Read(const Store& store,
   credit_ = std::min<int64_t>(credit_, 0);
   narrowed_ = found.has_value();
   if (narrowed_) return *std::move(found);
-  StatusOr<ChangeList> scanned = store.ReadChanges(request);
+  ChangeRequest scan = request;
+  if (scan.max_of_revision == UINT32_MAX) {
+    scan.wanted = [this](const Change& change) {
+      std::string_view key;
+      return change.id.sub < kMaxStraysOfRevision ||
+             !DecodeKey(change.kv, &key) || Contains(key);
+    };
+  }
+  StatusOr<ChangeList> scanned = store.ReadChanges(scan);
   if (!scanned.ok()) return scanned;
   const bool more = scanned->next < request.end;
   const int64_t wasted = more || request.unstamped ? Wasted(*scanned) : 0;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -16,6 +17,11 @@
 namespace strata::engine {
 
 struct Keyspace;  // engine/read/keyspace.h
+
+// Whether `revision` deleted a key that `matches`. A compaction past it does
+// not refuse the read, but may have removed the delete.
+StatusOr<bool> DeletesAny(const Store& store, Revision revision,
+                          const std::function<bool(std::string_view)>& matches);
 
 // Reads the changes of some keys in revision order, in steps of bounded work.
 //
@@ -33,11 +39,12 @@ class ChangeReader {
   explicit ChangeReader(std::span<const KeyRange> ranges);
 
   // Like Store::ReadChanges, but may leave out the changes of other keys. A
-  // revision with more than limits::kMaxTxnOps changes in the result is whole.
+  // revision with more than limits::kMaxTxnOps changes in the result is whole,
+  // if the request has a max_of_revision.
   // `store` may be a later state of the last call's. Destroy the result soon:
   // it may delay a compaction.
   StatusOr<ChangeList> Read(const Store& store, const ChangeRequest& request);
-  // False if the last result has the changes of all keys.
+  // False if the last result came from a scan of all keys.
   bool narrowed() const { return narrowed_; }
 
  private:

@@ -9,6 +9,7 @@
 #include "base/format.h"
 #include "base/random.h"
 #include "base/testing/fake_env.h"
+#include "engine/store/change_reader.h"
 #include "engine/store/store_impl.h"
 #include "engine/store/write_cost.h"
 #include "engine/testing/index_bed.h"
@@ -213,6 +214,32 @@ TEST(LargeWritesTest, ALargeRevisionIsReadInParts) {
       request.from_sub = list.next_sub;
     }
     EXPECT_EQ(count, 2 * kKeys);
+  }
+}
+
+TEST(LargeWritesTest, AReaderOfOneKeyHoldsLittleOfALargeRevision) {
+  constexpr uint32_t kKeys = 100'000;
+  FakeEnv env;
+  IndexBed bed(&env, WithIndexFiles(&env));
+  WriteEntry(&bed, PutsOf(kKeys));
+  CHECK_OK(bed.store()->DeleteRange({.range = {NumberedKey(1), kAll}}));
+  bed.EndEntry();
+  const std::string last = NumberedKey(kKeys - 1);
+  const auto deletes = [&](const std::string& key) {
+    return *DeletesAny(*bed.store(), Revision(3),
+                       [&](std::string_view each) { return each == key; });
+  };
+  for (int flushed = 0; flushed < 2; ++flushed, bed.Work(kSettled)) {
+    const KeyRange range = {last};
+    const ChangeList list =
+        *ChangeReader({&range, 1})
+             .Read(*bed.store(), {.from = Revision(3), .end = Revision(4)});
+    ASSERT_FALSE(list.changes.empty());
+    EXPECT_LT(list.changes.size(), kKeys / 10);
+    EXPECT_EQ(DecodeKeyValue(list.changes.back().kv)->key, last);
+    EXPECT_EQ(list.next, Revision(4));
+    EXPECT_TRUE(deletes(last));
+    EXPECT_FALSE(deletes(NumberedKey(0)));
   }
 }
 

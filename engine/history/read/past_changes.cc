@@ -260,19 +260,25 @@ Status PastChanges::ListWriter(const Store& store, const PinnedReader& pinned) {
     pinned.keyspace()->damage->ReportBackend(next.status());
     RETURN_IF_ERROR(next.status());
     ChangeList list = {.changes = {}, .next = end, .pin = nullptr};
+    const auto selects = [&](const Change& change) {
+      ++read;
+      std::string_view key;
+      return DecodeKey(change.kv, &key) && keys_.Contains(key);
+    };
     if (*next < end) {
-      ASSIGN_OR_RETURN(
-          list, store.ReadChanges(
-                    {.from = *next, .end = *next + 1, .unstamped = true}));
+      ASSIGN_OR_RETURN(list, store.ReadChanges({.from = *next,
+                                                .end = *next + 1,
+                                                .unstamped = true,
+                                                .wanted = selects}));
     }
     if (listed_until_ < store.compact_revision()) return errors::Compacted();
     for (const Change& change : list.changes) {
       std::string_view key;
-      if (!DecodeKey(change.kv, &key) || !keys_.Contains(key)) continue;
-      ++selected;
-      if (change.tombstone || !selection_.deleted) List(change.id, key);
+      if (DecodeKey(change.kv, &key) &&
+          (change.tombstone || !selection_.deleted))
+        List(change.id, key);
     }
-    read += list.changes.size();
+    selected += list.changes.size();
     listed_until_ = list.next - 1;
   }
   strays_ = selected == 0 && read >= kWriterChangesMax;

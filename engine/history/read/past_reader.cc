@@ -400,16 +400,20 @@ StatusOr<Revision> PastReader::ScanChanges(
     Revision after, Revision until, const keep::JournalReader::Filter& filter,
     const keep::JournalReader::VisitKey& visit) {
   if (after >= kept_.intact()) {
+    const auto selects = [&](const Change& change) {
+      work_ += 1 + change.kv.size() / RangeScan::kBytesPerWork;
+      std::string_view key;
+      return DecodeKey(change.kv, &key) && filter.keys.Contains(key);
+    };
     ASSIGN_OR_RETURN(const ChangeList list, Recover([&] {
                        return ReadChanges(keyspace_, {.from = after + 1,
                                                       .end = until + 1,
                                                       .held = true,
-                                                      .unstamped = true});
+                                                      .unstamped = true,
+                                                      .wanted = selects});
                      }));
     for (const Change& change : list.changes) {
-      work_ += 1 + change.kv.size() / RangeScan::kBytesPerWork;
-      if (std::string_view key;
-          DecodeKey(change.kv, &key) && filter.keys.Contains(key))
+      if (std::string_view key; DecodeKey(change.kv, &key))
         visit(change.id, key);
     }
     return list.next - 1;

@@ -14,6 +14,7 @@ namespace {
 
 // The most keys that are read from the index while holding its lock once.
 constexpr size_t kWalkedKeys = 128;
+constexpr uint32_t kJournalPart = 4096;  // changes of one revision
 
 // A commit that does not fit takes all free space for a moment, which can make
 // the snapshot fail that would release the log. So after such a commit, merges
@@ -308,24 +309,30 @@ void KeptStep::LoseVersions(std::string_view key, Revision from,
                 &progress_.losses);
 }
 
+// The stored position is a revision, so one commit takes all of a large one.
+// That is read and compressed in parts.
 StatusOr<bool> KeptStep::SaveJournal() {
   std::vector<keep::JournalEntry> entries;
-  Arena keys;
-  while (at_.journal_from <= at_.target && !editor_.full()) {
+  std::optional<Arena> keys(std::in_place);
+  for (uint32_t sub = 0;
+       sub > 0 || (at_.journal_from <= at_.target && !editor_.full());) {
     ASSIGN_OR_RETURN(const ChangeList list,
                      ReadChanges(keyspace_, {.from = at_.journal_from,
                                              .end = at_.target + 1,
-                                             .held = true}));
+                                             .held = true,
+                                             .max_of_revision = kJournalPart,
+                                             .from_sub = sub}));
     for (const Change& change : list.changes) {
       editor_.AddWork(kRowWork + change.kv.size() / 4);
       std::string_view key;
       // The row with which a restore skips revisions has no key.
       if (DecodeKey(change.kv, &key) && !key.empty() &&
           change.id.main > FloorOf(key)) {
-        const bool ends = &change == &list.changes.back() ||
-                          (&change + 1)->id.main != change.id.main;
+        const bool ends = &change == &list.changes.back()
+                              ? list.next_sub == 0
+                              : (&change + 1)->id.main != change.id.main;
         entries.push_back(
-            {change.id, change.stamp.micros, keys.Copy(key), ends,
+            {change.id, change.stamp.micros, keys->Copy(key), ends,
              keep::WriterHash::Of(change.stamp.by, change.stamp.user),
              keep::kNever});
         if (!change.tombstone) continue;
@@ -335,6 +342,10 @@ StatusOr<bool> KeptStep::SaveJournal() {
       }
     }
     at_.journal_from = list.next;
+    sub = list.next_sub;
+    if (sub == 0 || entries.size() < kJournalPart) continue;
+    RETURN_IF_ERROR(editor_.AppendToJournal(std::exchange(entries, {})));
+    keys.emplace();
   }
   RETURN_IF_ERROR(editor_.AppendToJournal(std::move(entries)));
   return at_.journal_from > at_.target;

@@ -16,6 +16,7 @@
 #include "engine/history/state/kept_state.h"
 #include "engine/history/table.h"
 #include "engine/key_value.h"
+#include "engine/store/change_reader.h"
 #include "engine/store/pinned_reader.h"
 #include "extras/archive/format/base.h"
 #include "node/auth/password.h"
@@ -349,17 +350,13 @@ Status Replayer::Delete(const std::vector<std::string>& keys) {
 // A compaction leaves the deletes of its own revision, with their keys. So if
 // the last write has deleted a purged key, another revision must follow.
 Status Replayer::Purge(const std::vector<KeyBounds>& ranges) {
-  const auto names_purged_key = [&ranges](const engine::Change& change) {
-    std::string_view key;
-    return change.tombstone && engine::DecodeKey(change.kv, &key) &&
-           std::ranges::any_of(
-               ranges, [key](const auto& each) { return each.Contains(key); });
+  const auto is_purged = [&ranges](std::string_view key) {
+    return std::ranges::any_of(
+        ranges, [key](const auto& each) { return each.Contains(key); });
   };
-  const Revision last = store_->revision();
-  ASSIGN_OR_RETURN(
-      engine::ChangeList list,
-      store_->ReadChanges({.from = last, .end = last + 1, .held = true}));
-  if (std::ranges::any_of(std::exchange(list, {}).changes, names_purged_key)) {
+  ASSIGN_OR_RETURN(const bool names_purged_key,
+                   engine::DeletesAny(*store_, store_->revision(), is_purged));
+  if (names_purged_key) {
     TxnRequest txn;
     txn.success.emplace_back(
         PutRequest{.key = engine::kPurgeKey, .value = "0"});

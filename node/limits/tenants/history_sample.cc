@@ -13,9 +13,15 @@ namespace {
 
 constexpr int64_t kSampledRevisions = 8;  // of each span
 constexpr size_t kSampledChanges = 1 << 17;
+// Beyond that many in one revision, only one change in this many is even read.
+constexpr uint32_t kSparseStride = 251;
 constexpr size_t kSampleStepWork = 1000;  // in changes, or 4 KiB
 constexpr size_t kMaxSampledFolders = 20'000;
 constexpr size_t kMaxSampledKeyBytes = 128;
+
+uint32_t StrideAt(engine::ChangeId id) {
+  return id.sub < kSampledChanges ? 1 : kSparseStride;
+}
 
 double SpaceOf(const HistorySample::Size& size) {
   return size.bytes + size.rows * kRowOverheadBytes;
@@ -49,11 +55,15 @@ StatusOr<bool> HistorySample::Step() {
 // A limit in bytes would end the sample after large rows, and overrate them.
 StatusOr<size_t> HistorySample::ReadSpan(Revision from, Revision end) {
   const Revision sampled = std::min(from + kSampledRevisions, end);
+  const auto wanted = [](const engine::Change& change) {
+    return change.id.sub % StrideAt(change.id) == 0;
+  };
   ASSIGN_OR_RETURN(const engine::ChangeList list,
                    store_->ReadChanges({.from = from,
                                         .end = sampled,
                                         .max_changes = UINT64_MAX,
-                                        .max_bytes = UINT64_MAX}));
+                                        .max_bytes = UINT64_MAX,
+                                        .wanted = wanted}));
   const size_t count = list.changes.size();
   const size_t stride =
       std::max<size_t>(1, (count + max_changes_ - 1) / max_changes_);
@@ -63,8 +73,9 @@ StatusOr<size_t> HistorySample::ReadSpan(Revision from, Revision end) {
   estimated_ = estimated_ || weight > 1;
   size_t work = count;
   for (size_t i = 0; i < count; i += stride) {
-    RETURN_IF_ERROR(Visit(list.changes[i], weight));
-    work += list.changes[i].kv.size() >> 12;
+    const engine::Change& change = list.changes[i];
+    RETURN_IF_ERROR(Visit(change, weight * StrideAt(change.id)));
+    work += change.kv.size() >> 12;
   }
   return work;
 }

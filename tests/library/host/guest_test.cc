@@ -448,6 +448,25 @@ TEST_F(GuestTest, ADeleteIsRefusedWhereTheBackendNeedsMemoryForEachKey) {
   });
 }
 
+TEST_F(GuestTest, OnlyADeleteOfKeptKeysNeedsMemoryForEachKey) {
+  InChild([] {
+    const auto db = Db::Open("db").value();
+    PutManyKeys(db.get());
+    ASSERT_EQ(db->Keep({"n/0799", std::chrono::hours(1)}), Status::Ok());
+    LimitHeap(kHeapBytes);
+    ExpectRefusedForMemory(db->DeleteRange(kDeleteOfManyKeys).status());
+    const Revision before = db->revision();
+    ASSERT_EQ(db->DeleteRange({.range = {"n/", "n/0799"}}).status(),
+              Status::Ok());
+    // After a purge, the history of all other keys is kept.
+    ASSERT_EQ(db->Purge({.key = "other"}).status(), Status::Ok());
+    RangeRequest count = {.range = kDeleteOfManyKeys.range, .count_only = true};
+    EXPECT_EQ(db->Range(count)->count, 1000);
+    count.revision = before;
+    EXPECT_EQ(db->Range(count)->count, kManyKeys);
+  });
+}
+
 TEST_F(GuestTest, ConcurrentCallsReturnInAShortage) {
   InChild([] {
     const auto db = Db::Open("db").value();
