@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "base/format.h"
 #include "base/loop/combining_loop.h"
@@ -24,6 +25,8 @@
 #include "node/replication/shared/shared_replicator.h"
 #include "node/replication/standby/standby_dir.h"
 #include "node/replication/standby/standby_replicator.h"
+#include "node/state/command.h"
+#include "node/state/log_place.h"
 
 namespace strata::node {
 namespace {
@@ -42,6 +45,18 @@ uint64_t EntryBytes(const DataDir& dir) {
   uint64_t bytes = 0;
   for (const raft::Entry& entry : dir.entries) bytes += entry.data.size();
   return bytes;
+}
+
+// Whether a crash came between the commit of a sorted load's piece and the
+// entry that records it.
+bool EndsInLoad(const DataDir& dir, Revision revision) {
+  Outline last;
+  if (dir.entries.empty() || !DecodeOutline(dir.entries.back(), &last).ok())
+    return false;
+  const auto* const request =
+      std::get_if<etcdserverpb::InternalRaftRequest>(&last.command);
+  return request != nullptr && IsLoadRequest(*request) &&
+         Revision(request->header().known_revision()) < revision;
 }
 
 // Fails if the backend does not support a cluster of several members.
@@ -188,9 +203,11 @@ Status Replicators::StartAlone(DataDir* dir) {
                                            member_->world.loop->WallNow()));
   for (auto& request : parts_.version->DecideAlone())
     opening.Add(std::move(request), parts_.proposals->ids()->Next());
+  const Revision revision = parts_.store->revision();
+  if (EndsInLoad(*dir, revision))
+    opening.Add(LoadRequest({dir->last_index, revision}), /*id=*/0);
   // The log of a restore says nothing of its revisions.
-  if (const Revision revision = parts_.store->revision();
-      dir->last_term == Term(1) && revision > Revision(1))
+  if (dir->last_term == Term(1) && revision > Revision(1))
     opening.Add(PlaceRequest(revision), parts_.proposals->ids()->Next());
   if (MayDeferOpening(*dir)) opening.Defer();
   RETURN_IF_ERROR(opening.WriteTo(dir->wal.get(), member_->world.logger));

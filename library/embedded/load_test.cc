@@ -67,6 +67,17 @@ std::string ContentsOf(Env* env, const std::string& path) {
   return {file->Map(size, {}).value()->data(), size};
 }
 
+// The disk after a crash, with `contents` in place of the database.
+std::unique_ptr<FakeEnv> WithDatabase(FakeEnv* env,
+                                      const std::string& contents) {
+  auto after = env->AfterPowerLoss(PowerLoss::Everything());
+  CHECK_OK(after->Remove(kLoadDatabase));
+  CHECK_OK(after->Open(kLoadDatabase, OpenMode::kCreateNew)
+               .value()
+               ->WriteAt(0, contents));
+  return after;
+}
+
 class SortedLoadTest : public testing::Test {
  protected:
   std::unique_ptr<Db> Open(Env* env, bool read_only = false) {
@@ -199,6 +210,7 @@ TEST_F(SortedLoadTest, ACrashAtAnyPointLeavesAPrefix) {
   for (uint64_t point = 1;; ++point) {
     FakeEnv env;
     const auto db = Open(&env);
+    const std::string empty = ContentsOf(&env, kLoadDatabase);
     BulkLoader loader(db.get());
     CHECK_OK(PutSorted(&loader, 0, kLoadPuts));
     env.PowerOffAt(point);
@@ -211,6 +223,13 @@ TEST_F(SortedLoadTest, ACrashAtAnyPointLeavesAPrefix) {
       EXPECT_EQ(reopened->revision(), Revision(1 + count / 128)) << point;
       if (after == killed.get() || finished) {
         EXPECT_GE(static_cast<uint64_t>(count), loader.written()) << point;
+      }
+      // The log says that it needs the loaded rows.
+      CHECK_OK(reopened->Put("a", "after"));
+      const auto stale = WithDatabase(after, empty);
+      if (const auto old = Db::Open("/data", LoadOptions(stale.get()));
+          old.ok()) {
+        EXPECT_EQ(CountSorted(old->get()), count) << point;
       }
     }
     if (finished && !env.powered_off()) break;
@@ -225,11 +244,7 @@ TEST_F(SortedLoadTest, ADatabaseFromBeforeTheLoadIsRefusedAndRepaired) {
   db = Open(&env_);
   LoadSorted(db.get());
   CHECK_OK(db->Put("a", "after"));
-  const auto after = env_.AfterPowerLoss(PowerLoss::Everything());
-  CHECK_OK(after->Remove(kLoadDatabase));
-  CHECK_OK(after->Open(kLoadDatabase, OpenMode::kCreateNew)
-               .value()
-               ->WriteAt(0, before));
+  const auto after = WithDatabase(&env_, before);
   EXPECT_FALSE(Db::Open("/data", LoadOptions(after.get())).ok());
   const RepairReport report =
       RepairStore("/data", "/new", {.env = after.get()}).value();
