@@ -29,7 +29,7 @@ constexpr size_t kScanShare = 16;
 // first bounds its memory, and the second a hold of the lock.
 constexpr size_t kMaxListedChanges = 1 << 15;
 constexpr uint64_t kMaxListedOfRecord = limits::kRangeChunkKeys;
-// The changes of other keys show what a scan wastes, and this many are enough.
+// A scan lists the changes of other keys only this far into a revision.
 constexpr uint32_t kMaxStraysOfRevision = 4096;
 
 Revision RevisionOfChange(const KeyState& change) { return change.id.main; }
@@ -117,17 +117,21 @@ StatusOr<ChangeList> ChangeReader::Read(const Store& store,
   narrowed_ = found.has_value();
   if (narrowed_) return *std::move(found);
   ChangeRequest scan = request;
+  int64_t left_out = 0;
   if (scan.max_of_revision == UINT32_MAX) {
-    scan.wanted = [this](const Change& change) {
+    scan.wanted = [&](const Change& change) {
       std::string_view key;
-      return change.id.sub < kMaxStraysOfRevision ||
-             !DecodeKey(change.kv, &key) || Contains(key);
+      const bool wanted = change.id.sub < kMaxStraysOfRevision ||
+                          !DecodeKey(change.kv, &key) || Contains(key);
+      if (!wanted) ++left_out;
+      return wanted;
     };
   }
   StatusOr<ChangeList> scanned = store.ReadChanges(scan);
   if (!scanned.ok()) return scanned;
   const bool more = scanned->next < request.end;
-  const int64_t wasted = more || request.unstamped ? Wasted(*scanned) : 0;
+  const int64_t wasted =
+      more || request.unstamped ? Wasted(*scanned) + left_out : 0;
   dense_ = wasted == 0;
   if (more) credit_ += wasted;
   return scanned;

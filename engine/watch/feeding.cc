@@ -29,7 +29,7 @@ constexpr uint64_t kFewPrevBytes = 2 * limits::kWatchWindowBytes;
 // A response costs as much as several events. So a step through the past takes
 // more than the usual changes, up to kMaxStepFactor times as many, until its
 // watchers average kEventsEach events.
-constexpr uint64_t kUsualStep = ChangeRequest().max_changes;
+constexpr uint64_t kUsualStep = 1000;
 constexpr uint64_t kMaxStepFactor = 8;
 constexpr uint64_t kEventsEach = 8;
 // A step through the history is larger than the CPU cache, so each change is
@@ -352,7 +352,7 @@ bool WatchHubImpl::FeedBehind() {
       request.from = std::min(request.from, watcher->next);
     }
     request.end = fed_ + 1;
-    request.max_changes *= step_factor_;
+    request.max_changes = kUsualStep * step_factor_;
     request.max_bytes *= (step_factor_ + 1) / 2;
   }
   const Revision now = store_->revision();
