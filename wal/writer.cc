@@ -304,6 +304,8 @@ Status Writer::Put(bool sync) {
     preparer_.PauseZeros(!zeros_.wanted());
   }
   PrepareNext();
+  // The database may need the space, and puts may be refused from now on.
+  if (!short_ && IsLow()) Shorten();
   ReportState();
   if (deferred_ && window_ != nullptr) {
     room_end_ = std::min(window_->ready(), options_.segment_bytes);
