@@ -46,14 +46,16 @@ void Workload::WorkWithCrashes() {
   }
   const bool kills = run_.seed() % 2 == 0;
   // A write makes a few operations in the log, and then more for its flush.
-  const uint64_t operations = run_.seed() / 2 % 2 == 0 ? 2 : 20;
+  const bool is_early = run_.seed() / 2 % 2 == 0;
+  const uint64_t operations = is_early ? 2 : 20;
   for (const bool kills_now : {kills, !kills}) {
     while (LargeKeysStored() < kLargeKeys) WriteLargeBatch(kLargeKeys + 300, 0);
     crash_during({"a large delete", kills_now, operations},
                  [&] { DeleteLargeRange(); });
   }
   Survive([&] { LoadSorted({"a sorted load", kills, operations + 8}); });
-  crash_during({"a large batch", kills, operations},
+  // The log takes this entry in many parts.
+  crash_during({"a large batch", kills, is_early ? operations : 6 * operations},
                [&] { WriteLargeBatch(kBatchKeys, kBatchKeyPadding); });
 }
 

@@ -460,10 +460,10 @@ TEST_F(GuestTest, OnlyADeleteOfKeptKeysNeedsMemoryForEachKey) {
               Status::Ok());
     // After a purge, the history of all other keys is kept.
     ASSERT_EQ(db->Purge({.key = "other"}).status(), Status::Ok());
-    RangeRequest count = {.range = kDeleteOfManyKeys.range, .count_only = true};
+    const RangeRequest count = {.range = kDeleteOfManyKeys.range,
+                                .count_only = true};
     EXPECT_EQ(db->Range(count)->count, 1000);
-    count.revision = before;
-    EXPECT_EQ(db->Range(count)->count, kManyKeys);
+    EXPECT_EQ(db->NewView(before)->Range(count)->count, kManyKeys);
   });
 }
 
