@@ -18,6 +18,11 @@ CURRENT = pathlib.Path(os.path.abspath(__file__)).parents[3] / "docs/examples"
 BUILD = "g++ -std=c++20 {} $(pkg-config --cflags --libs strata)"
 # For each example that has changed since: the command that runs the released one, and what it prints.
 RUNS = {
+    "recipes.py": ("python3 recipes.py", """\
+{'city': 'Oslo'} {'city': 'Rome'}
+{'ann': 70, 'bob': 130}
+True
+"""),
     "tour.cc": (BUILD.format("tour.cc") + " && ./a.out data", """\
 awake
 asleep
@@ -36,6 +41,10 @@ pet/dog was home
 pet/dog changed
 expires
 home
+"""),
+    "txn.cc": (BUILD.format("txn.cc") + " && ./a.out data", """\
+moved
+ann has 65
 """),
     "wiki.py": ("python3 wiki.py", """\
 Recent changes
