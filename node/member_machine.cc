@@ -51,6 +51,12 @@ Status Undecided(const Status& damage) {
              damage.message()));
 }
 
+// REQUIRES: outline.request() is not null
+std::string DescribeOutline(const Outline& outline) {
+  if (!outline.batch) return DescribeRequest(*outline.request());
+  return DescribeBatch(*outline.request(), outline.batch->operations());
+}
+
 // Every member sees the user in the entry, so all count a user's leases.
 void CountLease(const etcdserverpb::InternalRaftRequest& applied,
                 CallerLedger* callers) {
@@ -81,6 +87,7 @@ MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
       max_memtable_bytes_(member->options.max_memtable_bytes),
       quota_(parts.proposals->quota()),
       observer_(member->world.observer),
+      hook_(member->world.apply_hook),
       slow_log_(member->options.warning_apply_duration, loop_,
                 member->world.logger),
       applier_(AppliedTo{.store = store_,
@@ -126,41 +133,85 @@ void MemberMachine::Apply(std::span<const raft::CommittedEntry> entries) {
 }
 
 std::optional<StatusOr<PlainWrite::Result>> MemberMachine::WriteNow(
-    const PlainWrite& write, std::optional<bool> sync) {
+    const PlainWrite& write, SyncTime sync) {
   if (IsHalted() || !applier_.AdmitsAll()) return std::nullopt;
   if (Status fits = proposals_->memory().Check(write); !fits.ok()) return fits;
   const Time began = loop_->Now();
   const int64_t micros = clock_.MicrosAt(began);
-  const auto space = proposals_->TryAdmit(write, micros, &written_.data);
+  if (withheld_ == written_.size()) written_.emplace_back();
+  Written& written = written_[withheld_];
+  raft::Entry& entry = written.entry;
+  const auto space = proposals_->TryAdmit(write, micros, &entry.data);
   if (!space.has_value()) return std::nullopt;
-  const auto committed = proposals_->replicator()->CommitNow(&written_, sync);
+  const auto committed =
+      proposals_->replicator()->CommitNow(&entry, sync == SyncTime::kNow);
   if (!committed.has_value()) return std::nullopt;
   if (!committed->ok()) return *committed;
   if (IsHalted())
     return Undecided(member_->damage.HaltedError(Code::kDataLoss));
-  auto result = applier_.Apply(write, micros, written_.index, written_.term);
-  if (applier_.damage().ok()) {
-    member_->history.AfterApply(written_.index, written_.term, *store_);
-    if (observer_ != nullptr) Observe(written_);
-    applied_.Advance(written_.index, written_.term);
-    duties_.Applied(written_.term);
-  } else {
+  if (withheld_ == 0) store_->Withhold();
+  auto result = applier_.Apply(write, micros, entry.index, entry.term);
+  if (!applier_.damage().ok()) {
     result = ReportDamage();
+  } else {
+    ++withheld_;
+    last_micros_ = micros;
+    written.call = write.call();
+    if (hook_ != nullptr) written.result = result;
+    if (observer_ != nullptr) written.point = PointAt(entry.index, entry.term);
   }
-  EndBatch();
   if (slow_log_.has_logger()) {
     const Duration took = loop_->Now() - began;
-    if (slow_log_.IsSlow(took)) LogSlowWrite(took);
+    if (slow_log_.IsSlow(took)) LogSlowWrite(entry, took);
   }
-  clock_.AwaitStamp(micros);
+  if (sync != SyncTime::kLater) Publish();
   return result;
 }
 
-void MemberMachine::LogSlowWrite(Duration took) {
+Status MemberMachine::SyncWithheld() {
+  if (withheld_ == 0) return Status::Ok();
+  Status synced = proposals_->replicator()->SyncNow();
+  if (synced.ok()) {
+    Publish();
+  } else {
+    withheld_ = 0;
+    store_->FailWithheld(synced);
+  }
+  return synced;
+}
+
+void MemberMachine::Publish() {
+  constexpr size_t kKeptBytes = 2 << 20;
+  const auto entries = std::span(written_).first(std::exchange(withheld_, 0));
+  if (hook_ != nullptr) {
+    for (const Written& each : entries)
+      hook_->OnWritten(each.entry, each.call, each.result);
+  }
+  store_->Publish();
+  if (!entries.empty() && applier_.damage().ok()) {
+    const raft::Entry& last = entries.back().entry;
+    member_->history.AfterApply(last.index, last.term, *store_);
+    for (const Written& each : entries) {
+      if (observer_ == nullptr) break;
+      observer_->OnApplied(each.point, each.entry.type, each.entry.data);
+    }
+    applied_.Advance(last.index, last.term);
+    duties_.Applied(last.term);
+  }
+  size_t kept = 0;
+  for (Written& each : entries) {
+    kept += each.entry.data.capacity();
+    if (kept > kKeptBytes) std::string().swap(each.entry.data);
+  }
+  EndBatch();
+  clock_.AwaitStamp(last_micros_);
+}
+
+void MemberMachine::LogSlowWrite(const raft::Entry& entry, Duration took) {
   slow_log_.RequestTook(took, {{"written to the log and applied", took}}, [&] {
-    etcdserverpb::InternalRaftRequest request;
-    CHECK(request.ParseFromString(written_.data));
-    return DescribeRequest(request);
+    Outline outline;
+    CHECK_OK(DecodeOutline(entry, &outline));
+    return DescribeOutline(outline);
   });
 }
 
@@ -192,9 +243,8 @@ void MemberMachine::ApplyGroup(std::span<const raft::CommittedEntry> entries) {
       AddWrittenKeys(*ProposalOf(entry)->request, &keys);
       continue;
     }
-    next->status = DecodeCommand(*entry.entry, &next->command);
-    const auto* const request =
-        std::get_if<etcdserverpb::InternalRaftRequest>(&next->command);
+    next->status = DecodeOutline(*entry.entry, &next->outline);
+    const auto* const request = next->outline.request();
     if (request != nullptr) AddWrittenKeys(*request, &keys);
     ++next;
   }
@@ -231,14 +281,14 @@ Status MemberMachine::ReportDamage() {
   return Undecided(applier_.damage());
 }
 
+template <typename Function>
 StatusOr<ApplyResult> MemberMachine::ApplyRequest(
-    const etcdserverpb::InternalRaftRequest& request, LogIndex index, Term term,
-    Waiter waiter) {
+    const etcdserverpb::InternalRaftRequest& request, const Function& apply) {
   std::optional<std::string> version;
   if (request.has_v2() || request.has_cluster_version_set()) {
     version = member_->cluster.membership().cluster_version;
   }
-  StatusOr<ApplyResult> result = applier_.Apply(request, index, term, waiter);
+  StatusOr<ApplyResult> result = apply();
   if (version) LogVersionChange(*member_, *version);
   if (!applier_.damage().ok()) return ReportDamage();
   if (result.ok()) CountLease(request, callers_);
@@ -247,9 +297,11 @@ StatusOr<ApplyResult> MemberMachine::ApplyRequest(
 }
 
 void MemberMachine::ApplyProposed(const raft::CommittedEntry& entry) {
-  const bool had_room = TakeRoom(*ProposalOf(entry)->request);
-  StatusOr<ApplyResult> result = ApplyRequest(
-      *ProposalOf(entry)->request, entry.index, entry.term, Waiter::kClient);
+  const auto& request = *ProposalOf(entry)->request;
+  const bool had_room = TakeRoom(QuotaCost(request));
+  StatusOr<ApplyResult> result = ApplyRequest(request, [&] {
+    return applier_.Apply(request, entry.index, entry.term, Waiter::kClient);
+  });
   if (observer_ != nullptr) ObserveProposed(entry);
   apply_began_ = TellIfSlow(entry, apply_began_, result.status());
   Answer(had_room, std::move(result), ProposalOf(entry)->reply);
@@ -260,7 +312,7 @@ AppliedPoint MemberMachine::PointAt(LogIndex index, Term term) const {
   const HistoryTracker::Current current = member_->history.current();
   return {.index = index,
           .term = term,
-          .revision = store_->revision(),
+          .revision = store_->written_revision(),
           .history = current.id,
           .epoch = current.epoch,
           .checksum = store_->checksum()};
@@ -317,7 +369,8 @@ Time MemberMachine::TellIfSlow(const raft::CommittedEntry& entry, Time began,
 void MemberMachine::ApplyLogged(const raft::Entry& entry,
                                 const Decoded& decoded) {
   const bool stored = entry.index <= store_->applied();
-  const Command& command = decoded.command;
+  const Outline& outline = decoded.outline;
+  const Command& command = outline.command;
   Status status = decoded.status;
   if (status.ok() && !stored) status = CheckCommand(command, entry.index);
   if (!status.ok()) return Fail(status);
@@ -328,22 +381,23 @@ void MemberMachine::ApplyLogged(const raft::Entry& entry,
     return;
   }
   member_->history.BeforeApply(entry, store_);
-  const auto* request =
-      std::get_if<etcdserverpb::InternalRaftRequest>(&command);
+  const auto* request = outline.request();
   if (request == nullptr) return store_->EndEntry(entry.index, entry.term);
   const Time began = loop_->Now();
-  const bool had_room = TakeRoom(*request);
+  const bool had_room = TakeRoom(outline.batch ? outline.batch->quota_cost()
+                                               : QuotaCost(*request));
   const uint64_t id =
       request->has_v2() ? request->v2().id() : request->header().id();
+  const Waiter waiter =
+      proposals_->replicator()->Awaits(id) ? Waiter::kClient : Waiter::kNone;
   StatusOr<ApplyResult> result = ApplyRequest(
-      *request, entry.index, entry.term,
-      proposals_->replicator()->Awaits(id) ? Waiter::kClient : Waiter::kNone);
+      *request, [&] { return applier_.Apply(entry, outline, waiter); });
   apply_began_ = loop_->Now();
   const Duration took = apply_began_ - began;
   times_->AddApplied(*request, Counts(result.status()), took);
   if (slow_log_.IsSlow(took)) {
     slow_log_.ApplyTook(took, "", result.status(),
-                        [&] { return DescribeRequest(*request); });
+                        [&] { return DescribeOutline(outline); });
   }
   Answer(had_room, std::move(result), [this, id](auto answer) {
     proposals_->replicator()->Reply(id, std::move(answer), apply_began_);
@@ -352,8 +406,7 @@ void MemberMachine::ApplyLogged(const raft::Entry& entry,
 
 // Charges the request's possible growth to the quota, and returns whether it
 // fit.
-bool MemberMachine::TakeRoom(const etcdserverpb::InternalRaftRequest& request) {
-  const uint64_t cost = QuotaCost(request);
+bool MemberMachine::TakeRoom(uint64_t cost) {
   if (cost == 0) return true;
   const bool has_room = cost < room_;
   room_ -= std::min(cost, room_);

@@ -54,7 +54,7 @@ class Proposals final : public Consensus {
 
   // Node::Propose. `required_term`: as for ProposeOwn; 0 for client requests.
   void Propose(Term required_term, etcdserverpb::InternalRaftRequest* request,
-               Reply reply, std::optional<bool> sync = std::nullopt,
+               Reply reply, const WriteTerms& terms = {},
                bool past_quota = false);
   // Like ProposeOwn, for a small write that must not raise NOSPACE.
   void ProposePastQuota(const Request& request,
@@ -63,6 +63,8 @@ class Proposals final : public Consensus {
   // `data` and returns its disk space. Also nullopt if `data` cannot grow.
   std::optional<SpaceClaim> TryAdmit(const PlainWrite& write,
                                      int64_t time_micros, std::string* data);
+  // The same for a piece of a sorted load, which is not encoded.
+  std::optional<SpaceClaim> TryAdmit(const engine::SortedPuts& puts);
   // Raises the NOSPACE alarm for this member if it is not raised yet.
   void RaiseNoSpace(std::function<void(Status)> done);
   // `call` follows each warning of that. Set it before Start.
@@ -117,7 +119,7 @@ class Proposals final : public Consensus {
   SpaceGate* const space_;  // null: disk space is not watched
   const Grow grow_;
   const QuotaRoom quota_;
-  const WriteMemory memory_{store_};
+  const WriteMemory memory_{store_, member_->options.backend};
   const uint64_t max_request_bytes_;
   const uint64_t max_memtable_bytes_;
   const uint64_t max_applied_gap_;

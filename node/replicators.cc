@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "base/format.h"
 #include "base/loop/combining_loop.h"
@@ -24,6 +25,8 @@
 #include "node/replication/shared/shared_replicator.h"
 #include "node/replication/standby/standby_dir.h"
 #include "node/replication/standby/standby_replicator.h"
+#include "node/state/command.h"
+#include "node/state/log_place.h"
 
 namespace strata::node {
 namespace {
@@ -42,6 +45,18 @@ uint64_t EntryBytes(const DataDir& dir) {
   uint64_t bytes = 0;
   for (const raft::Entry& entry : dir.entries) bytes += entry.data.size();
   return bytes;
+}
+
+// Whether a crash came between the commit of a sorted load's piece and the
+// entry that records it.
+bool EndsInLoad(const DataDir& dir, Revision revision) {
+  Outline last;
+  if (dir.entries.empty() || !DecodeOutline(dir.entries.back(), &last).ok())
+    return false;
+  const auto* const request =
+      std::get_if<etcdserverpb::InternalRaftRequest>(&last.command);
+  return request != nullptr && IsLoadRequest(*request) &&
+         Revision(request->header().known_revision()) < revision;
 }
 
 // Fails if the backend does not support a cluster of several members.
@@ -188,9 +203,11 @@ Status Replicators::StartAlone(DataDir* dir) {
                                            member_->world.loop->WallNow()));
   for (auto& request : parts_.version->DecideAlone())
     opening.Add(std::move(request), parts_.proposals->ids()->Next());
+  const Revision revision = parts_.store->revision();
+  if (EndsInLoad(*dir, revision))
+    opening.Add(LoadRequest({dir->last_index, revision}), /*id=*/0);
   // The log of a restore says nothing of its revisions.
-  if (const Revision revision = parts_.store->revision();
-      dir->last_term == Term(1) && revision > Revision(1))
+  if (dir->last_term == Term(1) && revision > Revision(1))
     opening.Add(PlaceRequest(revision), parts_.proposals->ids()->Next());
   if (MayDeferOpening(*dir)) opening.Defer();
   RETURN_IF_ERROR(opening.WriteTo(dir->wal.get(), member_->world.logger));
@@ -448,6 +465,42 @@ void Replicators::HandOver() {
   raft_->MoveLeader(
       to, [moved](const Status& status) { moved->set_value(status); });
   moved->get_future().wait_for(member_->options.election_timeout);
+}
+
+// Whatever follows the log, now or later, needs every record there: other
+// members, the processes of a shared store, and an archive. The history is
+// tracked as long as a store may return to its archive.
+bool Replicators::TakesLoads() const {
+  return HasPrivateLog() && local_ != nullptr && raft_ == nullptr &&
+         member_->world.apply_hook == nullptr && !member_->history.enabled() &&
+         member_->options.backend == BackendKind::kBtree;
+}
+
+std::optional<StatusOr<Revision>> Replicators::Load(
+    const engine::SortedPuts& puts, std::string_view by,
+    const std::function<void(const std::function<void()>&)>& on_loop) {
+  std::optional<StatusOr<Revision>> result;
+  if (!TakesLoads()) return result;
+  engine::Store* const store = parts_.store;
+  const auto load = [&](const engine::Store::IngestPuts& ingest) {
+    MemberMachine* const machine = parts_.machine;
+    if (machine->IsHalted() || !machine->applier()->AdmitsAll()) return;
+    const auto space = parts_.proposals->TryAdmit(puts);
+    if (!space.has_value()) return;
+    const Revision before = store->revision();
+    const engine::Stamp stamp = {
+        .micros = engine::Stamp::MicrosOf(member_->wall.WallNow()), .by = by};
+    StatusOr<Revision> after =
+        local_->CommitUnlogged(before, [&](LogIndex index, Term term) {
+          return ingest(puts, stamp, index, term);
+        });
+    if (!after.ok() || *after > before) result = std::move(after);
+  };
+  // The background work may wait for the loop, so it must be paused first.
+  store->Ingest([&](const engine::Store::IngestPuts& ingest) {
+    on_loop([&] { load(ingest); });
+  });
+  return result;
 }
 
 }  // namespace strata::node

@@ -15,6 +15,8 @@ constexpr auto kCommitBounds = DoublingBounds<14>(0.001);  // etcd's
 // A smaller flush says little about the space that rows take.
 constexpr uint64_t kLeastMeasuredBytes = 256 << 10;
 constexpr double kMostStoredPerByte = 2.5;
+// A memtable with more changes is written in parts.
+constexpr uint64_t kWholeRows = 1 << 15;
 
 }  // namespace
 
@@ -74,14 +76,18 @@ void MemtableFlusher::EndUnlogged() {
   MaybeFreeze();
 }
 
-void MemtableFlusher::Halt(const Status& damage) {
+void MemtableFlusher::Break(const Status& error) {
   {
     const MutexLock lock(&mutex_);
-    if (broken_.ok()) broken_ = damage;
+    if (broken_.ok()) broken_ = error;
     entry_open_ = false;
     entry_ended_.NotifyAll();
   }
   worker_->Post(this, &MemtableFlusher::AnswerWaiters);
+}
+
+void MemtableFlusher::Halt(const Status& damage) {
+  Break(damage);
   if (options_.on_damage != nullptr)
     options_.on_damage(damage, /*halted=*/true);
 }
@@ -119,7 +125,7 @@ void MemtableFlusher::Freeze() {
   freeze_wanted_ = false;
   frozen_.push_back(active_);
   active_ = std::make_shared<Memtable>(frozen_.back()->sequence() + 1,
-                                       keyspace_->revision() + 1);
+                                       keyspace_->revision() + 1, spares_);
   auto next = std::make_shared<ReadState>();
   next->active = active_;
   const WriterLock alone(&keyspace_->lock);
@@ -192,12 +198,26 @@ Status MemtableFlusher::TryWriteFrozen() {
 }
 
 Status MemtableFlusher::WriteMemtable(const Memtable& memtable) {
-  Batch batch = memtable.ToBatch(options_.level);
-  RETURN_IF_ERROR(
-      FlushTimes(*keyspace_->CurrentState()->view, memtable, &batch));
+  Memtable::Cursor rows(&memtable, {}, memtable.end());
+  const Backend::Parts next = [&](Batch* part) -> StatusOr<bool> {
+    ASSIGN_OR_RETURN(const bool more, rows.AddSome(part));
+    if (more) return true;
+    memtable.AddRecordsTo(options_.level, part);
+    RETURN_IF_ERROR(
+        FlushTimes(*keyspace_->CurrentState()->view, memtable, part));
+    return false;
+  };
   const auto before = static_cast<double>(RowBytes(backend_->Sizes()));
-  RETURN_IF_ERROR(backend_->Write(batch));
-  if (memtable.bytes() >= kLeastMeasuredBytes) {
+  if (memtable.changes() <= kWholeRows) {
+    Batch batch;
+    for (bool more = true; more;) {
+      ASSIGN_OR_RETURN(more, next(&batch));
+    }
+    RETURN_IF_ERROR(backend_->Write(batch));
+  } else {
+    RETURN_IF_ERROR(backend_->WriteParts(next));
+  }
+  if (memtable.bytes() >= kLeastMeasuredBytes && !memtable.has_deleted_keys()) {
     const auto after = static_cast<double>(RowBytes(backend_->Sizes()));
     stored_per_byte_ =
         std::clamp((after - before) / static_cast<double>(memtable.bytes()),
@@ -218,6 +238,29 @@ Status MemtableFlusher::SwapView(bool drop_frozen) {
                       now.frozen.end());
   old = keyspace_->state.Exchange(std::move(next));
   return Status::Ok();
+}
+
+void MemtableFlusher::ShowIngested(std::shared_ptr<const View> view,
+                                   Revision last, LogIndex index,
+                                   const std::function<void(KeyIndex*)>& add) {
+  std::shared_ptr<const ReadState> old;  // freed outside the locks
+  {
+    const MutexLock lock(&mutex_);
+    CHECK(!entry_open_ && !active_->dirty() && frozen_.empty());
+    active_ =
+        std::make_shared<Memtable>(active_->sequence(), last + 1, spares_);
+    auto next =
+        std::make_shared<ReadState>(ReadState{active_, {}, std::move(view)});
+    const WriterLock alone(&keyspace_->lock);
+    add(&keyspace_->index);
+    old = keyspace_->state.Exchange(std::move(next));
+    keyspace_->newest.store(last.value(), std::memory_order_release);
+    applied_.store(index.value(), std::memory_order_release);
+    flushed_.store(index.value(), std::memory_order_release);
+  }
+  after_run_();
+  if (options_.after_flush == nullptr) return;
+  worker_->CallAfter([after = options_.after_flush] { after(Status::Ok()); });
 }
 
 void MemtableFlusher::FinishFlush(const Memtable& memtable) {

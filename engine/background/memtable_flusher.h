@@ -63,8 +63,10 @@ class MemtableFlusher {
   void BeforeFreeze(std::function<void(Memtable*)> complete) {
     before_freeze_ = std::move(complete);
   }
-  // Abandons the open entry, if any, because of `damage`. Nothing is written to
-  // the backend any more, and the store's owner is notified.
+  // Abandons the open entry, if any. Nothing is written to the backend any
+  // more.
+  void Break(const Status& error);
+  // The same because of `damage`, of which the store's owner is notified.
   void Halt(const Status& damage);
 
   // --- any thread ---
@@ -103,6 +105,12 @@ class MemtableFlusher {
 
   // Call after writing to the backend: gives readers a view of its new state.
   Status ShowBackend() REQUIRES(kWork) { return SwapView(false); }
+  // The same after the entry `index` has written the revisions up to `last`
+  // there directly. `add` puts them into the index, in the same step for
+  // readers. REQUIRES: all memtables are flushed, and no entry is open
+  void ShowIngested(std::shared_ptr<const View> view, Revision last,
+                    LogIndex index, const std::function<void(KeyIndex*)>& add)
+      REQUIRES(kWork);
   // Call after a failed write. Returns true if the backend is out of space, so
   // the caller may retry after NextRetry(). Otherwise all writing ends, and the
   // store's owner is notified.
@@ -138,6 +146,7 @@ class MemtableFlusher {
   const StoreOptions options_;
   const Callback after_run_;
   Logger* const logger_;
+  const std::shared_ptr<SpareBlocks> spares_ = std::make_shared<SpareBlocks>();
   std::function<void(Memtable*)> before_freeze_;  // may be null
 
   std::atomic<uint64_t> applied_{0};

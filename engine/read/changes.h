@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string_view>
 #include <vector>
@@ -39,11 +40,19 @@ struct ChangeRequest {
   // for it does not refuse it.
   bool held = false;
   bool unstamped = false;  // the caller needs no Change::stamp
+  // For reading a revision of any size in parts: the list ends inside one after
+  // this many of its changes, and begins at the change `from_sub` of `from`.
+  uint32_t max_of_revision = UINT32_MAX;
+  uint32_t from_sub = 0;
+  // If set, is shown each change in order, without its stamp. One that it
+  // rejects counts towards the limits, but is not listed and takes no memory.
+  std::function<bool(const Change&)> wanted = nullptr;
 };
 
 struct ChangeList {
   std::vector<Change> changes;
   Revision next{};                  // where to continue
+  uint32_t next_sub = 0;            // 0 unless it ends inside a revision
   std::shared_ptr<const void> pin;  // keeps what `changes` point to
 };
 

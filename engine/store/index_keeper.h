@@ -32,6 +32,10 @@ namespace strata::engine {
 // index must never be ahead of the rows that it points to, since replaying the
 // log would add those changes twice.
 //
+// The exception is a large revision, which several layers in memory share. A
+// file has all of those or none. Its range deletes read the layers below them
+// until they are merged and flushed, so those files are not removed before.
+//
 // A small merge interrupts a large one. Without files, or while they cannot be
 // written, the runs are kept in memory.
 //
@@ -83,6 +87,26 @@ class IndexKeeper {
   // See IndexFileOptions::write_on_close.
   // REQUIRES: all changes are flushed, and no more work follows.
   void Close() REQUIRES(kWork);
+
+  // --- Store::Ingest, which calls these in order, as one piece of work ---
+
+  // Writes most of what precedes the run. False if no run can be added now.
+  bool PrepareForRun() REQUIRES(kWork);
+  struct NewRun {
+    RunOutput output = {};
+    uint16_t value_bytes = 0;
+    Layers below = {};  // all that have changes
+    // The last of them, if the run replaces it. Its keys precede the first key.
+    std::shared_ptr<const Layer> joined = nullptr;
+  };
+  // REQUIRES: no change is made until the run is added or given up
+  std::optional<NewRun> BeginRun(std::string_view first_key) REQUIRES(kWork);
+  // These changes are in few runs already, so a pause need not merge them.
+  void CountRun(uint64_t changes) REQUIRES(kWork) {
+    settled_changes_ += changes;
+  }
+  // Names the run's file if it was added, and otherwise removes it.
+  void EndRun() REQUIRES(kWork);
 
  private:
   enum class Purpose {
@@ -146,6 +170,10 @@ class IndexKeeper {
                 bool paced) REQUIRES(kWork);
   Status Continue() REQUIRES(kWork);
   Status FinishJobs() REQUIRES(kWork);
+  bool TakesRun() const REQUIRES(kWork);
+  // Whether a load is adding runs, so that a merge would soon be repeated.
+  bool AwaitsRuns() const REQUIRES(kWork);
+  bool WriteFrozenLayers() REQUIRES(kWork);  // false after an error
   void PaceWriters() REQUIRES(kWork);
   void WriteLastRun(bool merges) REQUIRES(kWork);
   // Abandons all merges; a later step tries again.
@@ -168,6 +196,8 @@ class IndexKeeper {
   IndexDirectory directory_ GUARDED_BY(kWork);
   CopySource copy_source_ GUARDED_BY(kWork);
   OverwriteBurst burst_ GUARDED_BY(kWork);
+  // A replaced file is still read: see KeyIndex::LentFiles.
+  bool awaits_lent_ GUARDED_BY(kWork) = false;
   bool warned_of_space_ GUARDED_BY(kWork) = false;
   bool warned_of_residence_ GUARDED_BY(kWork) = false;
   IndexManifest named_ GUARDED_BY(kWork);
@@ -177,6 +207,7 @@ class IndexKeeper {
   std::vector<Job> jobs_ GUARDED_BY(kWork);
   std::optional<Time> posted_for_ GUARDED_BY(kWork);
   Time next_freeze_ GUARDED_BY(kWork) = {};
+  Time runs_until_ GUARDED_BY(kWork) = {};               // see AwaitsRuns
   std::optional<Time> backoff_until_ GUARDED_BY(kWork);  // after an error
   // KeyIndex::changes() when it was last seen to grow, and at the last pause.
   uint64_t seen_changes_ GUARDED_BY(kWork) = 0;

@@ -96,6 +96,7 @@ class StoreImpl final : public Store {
     return state_.DeleteRange(request);
   }
   StatusOr<TxnResult> Txn(const TxnRequest& request) override;
+  StatusOr<OpsResult> Write(std::string_view ops) override;
   Status Compact(Revision revision, std::function<void()> done) override;
   Status ChangeKept(const keep::KeepChange& change, Revision purge_at,
                     const std::function<void()>& done) override;
@@ -124,6 +125,12 @@ class StoreImpl final : public Store {
                       state_.flusher()->stored_per_byte());
     state_.EndEntry(index, term);
   }
+  void Withhold() override { state_.Withhold(); }
+  void Publish() override { state_.Publish(); }
+  void FailWithheld(const Status& error) override {
+    state_.FailWithheld(error);
+  }
+  Revision written_revision() const override { return keyspace().written(); }
   void SetRowObserver(RowObserver* observer) override {
     state_.set_observer(observer);
   }
@@ -133,6 +140,7 @@ class StoreImpl final : public Store {
   void Flush(std::function<void(Status)> done) override {
     state_.flusher()->Flush(std::move(done));
   }
+  void Ingest(const std::function<void(const IngestPuts&)>& turn) override;
   Status WriteSnapshot(const Backend::Sink& sink) override;
   StatusOr<std::shared_ptr<const StoreImage>> Image() const override;
   void Shrink(ShrinkWatch progress, ShrinkDone done) override;
@@ -159,13 +167,14 @@ class StoreImpl final : public Store {
 
  private:
   Status StartCompaction(Revision revision, std::function<void()> done);
+  StatusOr<Revision> IngestNow(const SortedPuts& puts, const Stamp& stamp,
+                               LogIndex index, Term term) REQUIRES(kWork);
   DamageRecovery* damage() const { return keyspace().damage; }
   const Keyspace& keyspace() const { return *state_.keyspace(); }
 
   const std::unique_ptr<Backend> backend_;
   const Level level_;
   const bool hashes_compactions_;
-  const uint64_t resident_index_bytes_;
   const bool works_on_close_;  // IndexFileOptions::write_on_close
 
   Worker worker_;

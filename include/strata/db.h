@@ -41,6 +41,7 @@
 // NOLINTBEGIN(google-default-arguments): programs rely on these defaults.
 namespace strata {
 namespace api {
+class LocalStore;
 class TurnQueue;
 struct Unprefixed;
 }  // namespace api
@@ -211,6 +212,9 @@ class Db {
   }
   virtual StatusOr<DeleteRangeResult> DeleteRange(
       const DeleteRangeRequest& request) = 0;
+  // Deletes the keys that an iterator with this `prefix`, `begin` and `end`
+  // lists. Unlike in a KeyRange, an empty bound is no restriction.
+  StatusOr<DeleteRangeResult> DeleteWithin(const IteratorOptions& bounds);
 
   // Applies all of `batch` in one revision, or none of it. The default sends
   // one Txn, whose limits apply, and ignores `options`.
@@ -451,6 +455,8 @@ class Db {
   // `*prefix` and returns that Db, so that the two share one queue. One that
   // stores its keys as they are given returns itself.
   virtual Db* ForwardsTo(std::string* /*prefix*/) { return nullptr; }
+  // The short path of transactions, in a store that is not replicated.
+  virtual api::LocalStore* local_store() { return nullptr; }
   friend struct api::Unprefixed;
 };
 

@@ -2,8 +2,9 @@
 
 #include "base/shortage.h"
 #include "base/status.h"
+#include "engine/key_bounds.h"
 #include "engine/store/txn_writes.h"
-#include "library/db/batch_txn.h"
+#include "library/db/batch_ops.h"
 #include "strata/db.h"
 
 // Db's default writes.
@@ -19,11 +20,18 @@ StatusOr<PutResult> Db::Put(std::string_view key, std::string_view value,
   return OutOfMemoryError(Code::kUnavailable);
 }
 
+StatusOr<DeleteRangeResult> Db::DeleteWithin(
+    const IteratorOptions& bounds) try {
+  return DeleteRange({.range = KeyBounds::Of(bounds).range()});
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError();
+}
+
 // NOLINTNEXTLINE(google-default-arguments): see db.h
 StatusOr<WriteResult> Db::Write(const WriteBatch& batch, const WriteOptions&) {
   // A transaction may not write a key twice.
-  const WriteBatch disjoint = batch.WithoutOverlaps();
-  const TxnRequest txn = api::TxnOf(disjoint);
+  const api::DisjointOps disjoint(batch);
+  const TxnRequest txn = api::TxnOf(disjoint.ops());
   if (txn.success.empty()) {
     ASSIGN_OR_RETURN(const Revision current, CurrentRevision());
     return WriteResult{.revision = current, .unchanged = true};

@@ -25,6 +25,7 @@
 #include "node/directory/stored_cluster.h"
 #include "node/state/applier.h"
 #include "node/state/command.h"
+#include "node/state/log_place.h"
 #include "wal/reader.h"
 #include "wal/synced_file.h"
 #include "wal/unsynced_log.h"
@@ -177,16 +178,16 @@ StatusOr<std::string> KeepCommitted(const Members& members, wal::LiveLog* log) {
   if (log->entries.empty()) return members.membership.cluster_version;
   ASSIGN_OR_RETURN(const LogOwner owner, DecodeLogOwner(log->metadata));
   Cluster cluster(members.membership, members.conf_state);
-  Command command;
+  Outline outline;
   size_t kept = 0;
   for (const raft::Entry& entry : log->entries) {
     if (entry.index > log->commit && (entry.type != raft::EntryType::kNormal ||
                                       !cluster.IsAlone(owner.member))) {
       break;
     }
-    RETURN_IF_ERROR(DecodeCommand(entry, &command));
-    RETURN_IF_ERROR(CheckCommand(command, entry.index));
-    RETURN_IF_ERROR(cluster.Apply(command, /*store=*/nullptr));
+    RETURN_IF_ERROR(DecodeOutline(entry, &outline));
+    RETURN_IF_ERROR(CheckCommand(outline.command, entry.index));
+    RETURN_IF_ERROR(cluster.Apply(outline.command, /*store=*/nullptr));
     ++kept;
   }
   log->entries.resize(kept);
@@ -324,6 +325,10 @@ Status ReadOnlyStore::Replay(const std::vector<raft::Entry>& log,
                              std::vector<AppliedEntry> applied) {
   auto known = applied.begin();
   for (const raft::Entry& entry : log) {
+    // A sorted load has written to the database since that was opened. The
+    // entries so far have all that was acknowledged before then.
+    if (KnownRevisionIn(entry.data) > store_->revision() && !PinsNewestState())
+      break;
     while (known != applied.end() && known->entry.index < entry.index) ++known;
     RETURN_IF_ERROR(known != applied.end() && known->entry.index == entry.index
                         ? Apply(known->entry, std::move(known->revoked_keys))
@@ -336,10 +341,17 @@ Status ReadOnlyStore::WriteSnapshot(const engine::Backend::Sink& sink) const {
   const auto state = store_->Pin()->keyspace()->CurrentState();
   std::vector<engine::Batch> batches;
   batches.reserve(state->frozen.size() + 1);
-  for (const auto& frozen : state->frozen) {
-    batches.push_back(frozen->ToBatch(level_));
-  }
-  batches.push_back(state->active->ToBatch(level_));
+  const auto add = [&](const engine::Memtable& memtable) -> Status {
+    engine::Batch* const batch = &batches.emplace_back();
+    engine::Memtable::Cursor rows(&memtable, {}, memtable.end());
+    for (bool more = true; more;) {
+      ASSIGN_OR_RETURN(more, rows.AddSome(batch));
+    }
+    memtable.AddRecordsTo(level_, batch);
+    return Status::Ok();
+  };
+  for (const auto& frozen : state->frozen) RETURN_IF_ERROR(add(*frozen));
+  RETURN_IF_ERROR(add(*state->active));
   RETURN_IF_ERROR(
       engine::FlushTimes(*state->view, *state->active, &batches.back()));
   batches.push_back(store_->deadlines()->Unsealed());
