@@ -224,7 +224,7 @@ std::optional<Status> LocalReplicator::CommitNow(raft::Entry* entry,
 
 Status LocalReplicator::StartSegment(Revision revision) {
   CHECK(successor() == nullptr);
-  RETURN_IF_ERROR(InBurst() ? failed_ : SyncNow());
+  RETURN_IF_ERROR(InBurst() ? failed_ : SyncWal());
   RETURN_IF_ERROR(wal_->StartSegment());
   raft::Entry entry;
   entry.data = PlaceRequest(revision).SerializeAsString();
@@ -304,18 +304,24 @@ Status LocalReplicator::WriteOrSync(bool sync) {
   if (durability_.mode == DurabilityMode::kInterval && !sync_timer_) {
     sync_timer_ = loop_->After(durability_.interval, [this] {
       sync_timer_.reset();
-      SyncNow().IgnoreError();  // already reported by Fail()
+      SyncWal().IgnoreError();  // already reported by Fail()
     });
   }
   return wal_->Write();
 }
 
+// Only a sync that writers wait for keeps a burst from beginning.
 Status LocalReplicator::SyncNow() {
+  RETURN_IF_ERROR(SyncWal());
+  if (wal_ != nullptr) measured_bytes_ = wal_->GetStats().bytes_written;
+  return Status::Ok();
+}
+
+Status LocalReplicator::SyncWal() {
   if (wal_ == nullptr) return Status::Ok();  // handed over, synced
   RETURN_IF_ERROR(failed_);
   failed_ = wal_->Sync();
   unsynced_.store(!failed_.ok(), std::memory_order_release);
-  measured_bytes_ = wal_->GetStats().bytes_written;
   if (!failed_.ok()) state_machine_->Fail(failed_);
   return failed_;
 }
@@ -346,7 +352,7 @@ void LocalReplicator::WatchBurst() {
     if (!InBurst()) return;
     measured_bytes_ = wal_->GetStats().bytes_written;
     if (measured_bytes_ - before >= kBurstBytes / 4) return WatchBurst();
-    SyncNow().IgnoreError();  // already reported by Fail()
+    SyncWal().IgnoreError();  // already reported by Fail()
   });
 }
 
@@ -357,7 +363,7 @@ Status LocalReplicator::SyncLog() {
   }
   const auto done = std::make_shared<strata::Reply<Status>>();
   loop_->Post(
-      [this, done] { done->Set(InBurst() ? Status::Ok() : SyncNow()); });
+      [this, done] { done->Set(InBurst() ? Status::Ok() : SyncWal()); });
   return done->Take();
 }
 
@@ -437,7 +443,7 @@ ReplicatorStatus LocalReplicator::GetStatus() const {
 }
 
 Status LocalReplicator::HandOver(const Successor& make) {
-  RETURN_IF_ERROR(SyncNow());
+  RETURN_IF_ERROR(SyncWal());
   Queue queue;
   Replicator* next;
   {

@@ -121,6 +121,7 @@ class LocalReplicator : public Replicator {
   // Writes what was appended for this many requests, and reports a failure.
   Status WriteAppended(size_t requests, bool sync);
   Status WriteOrSync(bool sync);
+  Status SyncWal();
   bool InBurst() const {
     return deferrable_ != nullptr && deferrable_->defers_syncs();
   }
