@@ -12,6 +12,7 @@
 #include "base/testing/fake_env.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/btree/pinned_backend.h"
+#include "engine/key_value.h"
 #include "engine/testing/backend_model.h"
 
 namespace strata::engine::btree {
@@ -23,11 +24,8 @@ constexpr uint64_t kRowsPerPart = 100;
 constexpr uint64_t kRowBytes = 1000;
 
 std::string Key(uint64_t revision) {
-  std::string key;
-  AppendBig64(&key, revision);
-  key += '_';
-  AppendBig64(&key, 0);
-  return key;
+  const ChangeId id = {Revision(static_cast<int64_t>(revision)), 0};
+  return std::string(RevisionKey(id, /*tombstone=*/false).view());
 }
 
 std::string Value(uint64_t seed, uint64_t bytes) {
