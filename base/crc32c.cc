@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 
 #if defined(__x86_64__)
-#include <immintrin.h>
+#include <nmmintrin.h>
 #define STRATA_CRC_TARGET __attribute__((target("sse4.2")))
 #elif defined(__aarch64__)
 #include <sys/auxv.h>

@@ -13,23 +13,42 @@ _SCRIPT = "//tools/build:unit.py"
 # gcc takes every file of a unit for a header, and would warn of the linkage of its types.
 _COPTS = [CXX_STANDARD, "-Wno-subobject-linkage"]
 
-# gcc spends a fifth of its optimizing at -O1 on these four passes. clang has no such flags.
-_WITHOUT_COSTLY_PASSES = select({
-    "//tools/build:clang": [],
-    "//conditions:default": [
-        "-fno-inline-functions-called-once",
-        "-fno-thread-jumps",
-        "-fno-tree-dominator-opts",
-        "-fno-tree-pta",
-    ],
-})
+def _without(passes):
+    """The flags that turn off these passes of gcc. clang has no such flags."""
+    return select({
+        "//tools/build:clang": [],
+        "//conditions:default": ["-fno-" + each for each in passes],
+    })
+
+# These take a seventh of gcc's time at -O2, and gain about 1% in the benchmarks.
+_COSTLY_PASSES = ["gcse", "ipa-icf", "rerun-cse-after-loop", "schedule-insns2", "thread-jumps"]
+
+# These take a quarter of gcc's optimizing at -O1.
+_COSTLY_PASSES_AT_O1 = [
+    "cprop-registers",
+    "forward-propagate",
+    "if-conversion",
+    "if-conversion2",
+    "inline-functions-called-once",
+    "ipa-modref",
+    "move-loop-invariants",
+    "shrink-wrap",
+    "thread-jumps",
+    "tree-bit-ccp",
+    "tree-dominator-opts",
+    "tree-loop-optimize",
+    "tree-pta",
+    "tree-reassoc",
+    "tree-sink",
+    "tree-slsr",
+]
 
 # The flags of each level of optimization; "" is the build's own. gcc accepts a precompiled header only
 # at the level at which it was made. Except on Debian, glibc warns of _FORTIFY_SOURCE at -O0.
 _LEVELS = {
-    "": [],
+    "": _without(_COSTLY_PASSES),
     "-O0": ["-O0", "-U_FORTIFY_SOURCE"],
-    "-O1": ["-O1", "-Wno-maybe-uninitialized"] + _WITHOUT_COSTLY_PASSES,
+    "-O1": ["-O1", "-Wno-maybe-uninitialized"] + _without(_COSTLY_PASSES_AT_O1),
 }
 
 # Folders and targets at -O1, because their code runs rarely, or mostly waits for a disk or the network.

@@ -228,7 +228,7 @@ bool IsLogFile(const std::string& output) {
 
 StatusOr<LogRotation> ParseLogRotation(const std::string& json,
                                        std::vector<std::string>* warnings) {
-  const Json parsed = Json::parse(json, nullptr, /*allow_exceptions=*/false);
+  const nlohmann::json parsed = JsonFromText(json);
   if (!parsed.is_object()) {
     return InvalidArgumentError(
         "invalid log rotation config: not a JSON object");

@@ -118,8 +118,8 @@ TEST(LoggerTest, RotationAsEtcdAsksForIt) {
   EXPECT_EQ(
       warnings,
       (std::vector<std::string>{
-          flag + "\"maxage\" has no effect: log files are not removed by age",
           flag + "\"compress\" has no effect: log files are not compressed",
+          flag + "\"maxage\" has no effect: log files are not removed by age",
           flag + "\"other\" has no effect"}));
   LogOptions options;
   options.rotate = true;
