@@ -132,14 +132,21 @@ class NodeDb : public StoreDb<NodeDb>, public api::LocalStore {
     bool sync = true;
     bool etcd_quota = false;
     bool may_propose = false;  // by itself, if Node::WriteNow declines it
+    bool wants_preview = false;
     Commit commit = {};
     std::optional<node::PlainWrite> write = std::nullopt;  // of commit.ops
     Addition addition = {};                                // if it has none
     // As of TryCommit; unset if it was declined. Only the hook gets a sum.
     std::optional<StatusOr<std::optional<WriteResult>>> outcome = std::nullopt;
   };
+  using Commits = std::span<GroupedCommit>;
   // The same for commits and additions, each of which sees the earlier ones.
-  void CommitGroup(std::span<GroupedCommit> group);
+  // Before the sync, `more` is called in the writers' turn until it returns no
+  // further ones. Those must be small. REQUIRES: with `more`, one needs a sync
+  void CommitGroup(Commits group, const std::function<Commits()>& more);
+  // These two are for the writers' turn. They see the writes that are withheld.
+  StatusOr<engine::KeyCopy> ReadWritten(std::string_view key) const;
+  Revision written_revision() const;
 
  protected:
   // Refuses new calls and waits for the others. Call once, before the node is
@@ -222,6 +229,8 @@ class NodeDb : public StoreDb<NodeDb>, public api::LocalStore {
   StatusOr<std::optional<int64_t>> AddNow(const Addition& addition,
                                           std::string_view by, uint64_t call,
                                           node::SyncTime sync);
+  Status CheckQuotaOf(const GroupedCommit& one);
+  void CommitInGroup(GroupedCommit* one, node::SyncTime sync);
   StatusOr<std::optional<WriteResult>> ProposeCommit(
       const Commit& commit, std::string_view by, uint64_t call = 0,
       std::optional<bool> sync = std::nullopt);

@@ -50,12 +50,23 @@ uint64_t BytesOf(const api::LocalStore::Addition& addition) {
   return addition.key.size() + kCounterBytesMax;
 }
 
+uint64_t BytesOf(const NodeDb::GroupedCommit& one) {
+  return one.write ? one.write->body_bytes() : BytesOf(one.addition);
+}
+
 }  // namespace
 
 StatusOr<std::optional<Record>> NodeDb::ReadAt(std::string_view key,
                                                Revision* at) {
   return ReadKeyAt(key, at);
 }
+
+StatusOr<engine::KeyCopy> NodeDb::ReadWritten(std::string_view key) const {
+  return engine::ReadKeyCopy(*keyspace_, key, Revision(), std::nullopt,
+                             keyspace_->written());
+}
+
+Revision NodeDb::written_revision() const { return keyspace_->written(); }
 
 std::optional<Committed> NodeDb::CommitNow(const Commit& commit,
                                            const node::PlainWrite& write,
@@ -139,9 +150,7 @@ StatusOr<std::optional<int64_t>> NodeDb::AddNow(const Addition& addition,
                                                 uint64_t call,
                                                 node::SyncTime sync) {
   keyspace_->CountRanges(1);
-  ASSIGN_OR_RETURN(const engine::KeyCopy now,
-                   engine::ReadKeyCopy(*keyspace_, addition.key, Revision(),
-                                       std::nullopt, keyspace_->written()));
+  ASSIGN_OR_RETURN(const engine::KeyCopy now, ReadWritten(addition.key));
   const bool exists = now.bytes != nullptr;
   ASSIGN_OR_RETURN(
       const int64_t number,
@@ -184,43 +193,52 @@ StatusOr<std::optional<int64_t>> NodeDb::TryAdd(const Addition& addition) {
   return sum;
 }
 
-void NodeDb::CommitGroup(std::span<GroupedCommit> group) {
+Status NodeDb::CheckQuotaOf(const GroupedCommit& one) {
+  const uint64_t cost =
+      one.write ? one.write->quota_cost() : node::kPutOverhead + BytesOf(one);
+  return CheckQuota(cost, BytesOf(one), one.etcd_quota);
+}
+
+void NodeDb::CommitInGroup(GroupedCommit* one, node::SyncTime sync) {
+  if (one->outcome.has_value() || expirer_->IsBehind()) return;
+  if (one->write.has_value()) {
+    one->write->set_call(one->call);
+    if (one->write->is_plain())
+      one->outcome = CommitNow(one->commit, *one->write, sync);
+  } else if (const auto sum = AddNow(one->addition, one->by, one->call, sync);
+             !sum.ok()) {
+    one->outcome.emplace(sum.status());
+  } else if (sum->has_value()) {
+    one->outcome.emplace(std::optional(WriteResult()));
+  }
+}
+
+void NodeDb::CommitGroup(Commits group, const std::function<Commits()>& more) {
   const Call call(calls());
-  uint64_t all_bytes = 0;
+  uint64_t bytes = 0;
   for (GroupedCommit& one : group) {
-    if (one.write) one.write->set_call(one.call);
-    const uint64_t bytes =
-        one.write ? one.write->body_bytes() : BytesOf(one.addition);
-    const uint64_t cost =
-        one.write ? one.write->quota_cost() : node::kPutOverhead + bytes;
-    Status fits = call.refused() ? StoreClosedError()
-                                 : CheckQuota(cost, bytes, one.etcd_quota);
+    Status fits = call.refused() ? StoreClosedError() : CheckQuotaOf(one);
     if (!fits.ok()) one.outcome.emplace(std::move(fits));
-    all_bytes += bytes;
+    bytes += BytesOf(one);
   }
   if (call.refused()) return;
+  std::vector<Commits> late;
   const auto job = [&](node::SyncTime sync) {
-    for (GroupedCommit& one : group) {
-      if (one.outcome.has_value() || expirer_->IsBehind()) continue;
-      if (one.write.has_value()) {
-        if (one.write->is_plain())
-          one.outcome = CommitNow(one.commit, *one.write, sync);
-      } else if (const auto sum = AddNow(one.addition, one.by, one.call, sync);
-                 !sum.ok()) {
-        one.outcome.emplace(sum.status());
-      } else if (sum->has_value()) {
-        one.outcome.emplace(std::optional(WriteResult()));
+    for (GroupedCommit& one : group) CommitInGroup(&one, sync);
+    while (more != nullptr && !late.emplace_back(more()).empty()) {
+      for (GroupedCommit& one : late.back()) {
+        // A job cannot wait for room, so without it the commit is declined.
+        if (CheckQuotaOf(one).ok()) CommitInGroup(&one, sync);
       }
     }
     return Next::kReturns;
   };
   // The quota is checked, and max_request_bytes does not limit a group.
-  const Status ran =
-      RunJob({.sync = std::ranges::any_of(group, &GroupedCommit::sync),
-              .several = group.size() > 1},
-             /*cost=*/0,
-             std::min<uint64_t>(all_bytes, options_.max_request_bytes), job);
-  for (GroupedCommit& one : group) {
+  const Status ran = RunJob(
+      {.sync = std::ranges::any_of(group, &GroupedCommit::sync),
+       .several = group.size() > 1 || more != nullptr},
+      /*cost=*/0, std::min<uint64_t>(bytes, options_.max_request_bytes), job);
+  const auto finish = [&](GroupedCommit& one) {
     if (!ran.ok()) {
       one.outcome.emplace(ran);
     } else if (!one.outcome.has_value() && one.may_propose) {
@@ -228,7 +246,9 @@ void NodeDb::CommitGroup(std::span<GroupedCommit> group) {
     } else if (one.outcome.has_value() && !one.outcome->ok()) {
       one.outcome = Committed(ExplainFullDisk(one.outcome->status()));
     }
-  }
+  };
+  std::ranges::for_each(group, finish);
+  for (const Commits some : late) std::ranges::for_each(some, finish);
 }
 
 Status NodeDb::AwaitDurable(Revision revision) {
@@ -236,9 +256,8 @@ Status NodeDb::AwaitDurable(Revision revision) {
   if (call.refused()) return StoreClosedError();
   if (revision <= store_->revision()) return Status::Ok();
   RETURN_IF_ERROR(committer_->AwaitGroup());
-  if (revision <= store_->revision()) return Status::Ok();
-  return UnavailableError(
-      "the transaction has read a write that the log has failed to sync");
+  return revision <= store_->revision() ? Status::Ok()
+                                        : api::UnsyncedReadError();
 }
 
 StatusOr<Revision> NodeDb::BeginExclusive(uint64_t attempt) {

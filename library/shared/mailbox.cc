@@ -237,8 +237,11 @@ std::vector<CallId> Mailbox::Take(uint64_t bytes_max, uint8_t traits) {
   for (size_t i = 0; i < kSlots && bytes < bytes_max; ++i) {
     Memory::Slot& slot = SlotOf(next_taken_++);
     const uint32_t word = slot.word;
-    if (StateOf(word) != kPosted || (slot.traits & traits) != traits ||
-        !Replace(slot, word, kTaken)) {
+    const auto fits = [&] { return (slot.traits & traits) == traits; };
+    if (StateOf(word) != kPosted || !fits() || !Replace(slot, word, kTaken))
+      continue;
+    if (!fits()) {  // its caller has just used the slot for another call
+      if (!Advance(slot, kTaken, kPosted)) Free(slot.call);
       continue;
     }
     calls.push_back(slot.call);

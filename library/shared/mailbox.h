@@ -55,7 +55,8 @@ class Mailbox {
   enum Trait : uint8_t {
     kPlain = 1,  // its reply is a PlainReply
     kAdds = 2,   // with a sum
-    kQuick = 4,  // it is small, and needs no sync
+    kSmall = 4,  // it is plain, and takes less time than a sleep
+    kQuick = 8,  // it is small, and needs no sync
   };
 
   // The part that is in shared memory.
@@ -123,7 +124,7 @@ class Mailbox {
   // The leases whose renewals are posted.
   std::vector<LeaseId> PostedRenewals() const;
   // Takes posted calls until they have `bytes_max`. Leaves those that lack one
-  // of `traits`, except if a slot is reused at that moment.
+  // of `traits`.
   std::vector<CallId> Take(uint64_t bytes_max, uint8_t traits = 0);
   // REQUIRES: IsTaken(call)
   bool Has(CallId call, Trait trait) const {

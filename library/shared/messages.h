@@ -35,9 +35,8 @@ enum class Method {
   // std::monostate.
   kKeep,            // a KeepRule
   kRemoveKeepRule,  // a KeepRule
-  // A PurgeRequest, but the reply is a PurgeReply. Strata 1.2 used the number
-  // before it.
-  kPurge = kRemoveKeepRule + 2,
+  kPurge,           // a PurgeRequest, but the reply is a PurgeReply
+  kAwaitSync,       // of the writes that are withheld; std::monostate
   // The plain calls (plain_calls.h): whether to sync; PlainReply. `write` has
   // plain operations.
   kOne,     // a put or a delete
@@ -264,7 +263,7 @@ std::string EncodeReply(const StatusOr<Result>& reply) {
 template <typename Result>
 StatusOr<Result> DecodeReply(std::string reply) {
   // Only a WriteReply has views.
-  Decoder decoder = std::is_trivially_copyable_v<Result>
+  Decoder decoder = !std::is_same_v<Result, WriteReply>
                         ? Decoder::Borrowing(reply)
                         : Decoder(std::move(reply));
   Status status;

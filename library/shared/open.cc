@@ -117,7 +117,8 @@ StatusOr<std::unique_ptr<Db>> OpenShared(std::string directory,
           .open = join, .logger = options.logger, .after_close = [pinned] {
             pinned->Unpin();
           }});
-  db->OfferLocalStore();
+  db->OfferLocalStore(/*gives_previews=*/options.durability.mode ==
+                      DurabilityMode::kEachWrite);
   const Time deadline = MonotonicNow() + BoundedDelay(options.lock_timeout);
   for (;; SleepFor(kPollInterval)) {
     Status opened = db->guard()->Open().status();

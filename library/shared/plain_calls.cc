@@ -11,7 +11,9 @@ namespace strata::embed::shared {
 namespace {
 
 // A larger write takes longer than a sleep.
-constexpr size_t kQuickBytesMax = 4 << 10;
+constexpr size_t kSmallBytesMax = 4 << 10;
+// A larger reply would need a file.
+constexpr size_t kPreviewBytesMax = sizeof(Mailbox::Memory::replies[0]) - 64;
 
 std::string_view BytesOfField(std::string_view message, uint32_t number) {
   wire::Reader reader(message);
@@ -36,10 +38,10 @@ uint8_t TraitsOf(const Request& request) {
   if (!IsPlain(request.method)) return 0;
   uint8_t traits = Mailbox::kPlain;
   if (request.method == Method::kAdd) traits |= Mailbox::kAdds;
-  if (request.argument == 0 &&
-      request.write.size() + request.terms.size() <= kQuickBytesMax) {
-    traits |= Mailbox::kQuick;
-  }
+  if (request.write.size() + request.terms.size() > kSmallBytesMax)
+    return traits;
+  traits |= Mailbox::kSmall;
+  if (request.argument == 0) traits |= Mailbox::kQuick;
   return traits;
 }
 
@@ -53,10 +55,12 @@ StatusOr<NodeDb::GroupedCommit> PlainCall::Decode(CallId call) {
       .sync = request.argument != 0,
       .etcd_quota = request.etcd_quota,
       .may_propose = request.method == Method::kCommit,
+      .wants_preview = terms.wants_preview && request.argument != 0,
       .commit = {
           .reads = {terms.revision, terms.keys, terms.ranges, terms.compares},
           .required = terms.required,
-          .ops = request.write}};
+          .ops = request.write,
+          .previewed_by = terms.previewed_by}};
   engine::PlainOp op;
   if (request.method == Method::kBatch || request.method == Method::kCommit) {
     one.write = node::PlainWrite::Batch(request.write, terms.by);
@@ -105,6 +109,32 @@ StatusOr<PlainReply> PlainReplyTo(const NodeDb::GroupedCommit& unlogged,
   if (!written.has_value())
     return PlainReply{PlainReply::Outcome::kConflict, compacted};
   return WrittenReply(written->revision, written->unchanged ? 0 : 1);
+}
+
+std::optional<PlainReply> PreviewReplyTo(const NodeDb::GroupedCommit& conflict,
+                                         const NodeDb& db, uint64_t writer) {
+  const auto keys = conflict.commit.reads.keys;
+  std::string records = Encode(keys.size());
+  for (const engine::ReadSet::Key& read : keys) {
+    StatusOr<engine::KeyCopy> now = db.ReadWritten(read.key);
+    if (!now.ok() || now->kv.value.size() > kPreviewBytesMax)
+      return std::nullopt;
+    now->kv.key = read.key;
+    records += Encode(now->kv);
+    if (records.size() > kPreviewBytesMax) return std::nullopt;
+  }
+  return PlainReply{PlainReply::Outcome::kPreview, db.written_revision(),
+                    static_cast<int64_t>(writer), std::move(records)};
+}
+
+StatusOr<api::LocalStore::Preview> PreviewOf(const PlainReply& reply) {
+  std::vector<KeyValue> records;
+  RETURN_IF_ERROR(DecodeViews(reply.records, &records));
+  api::LocalStore::Preview preview = {static_cast<uint64_t>(reply.number),
+                                      reply.revision};
+  for (const KeyValue& kv : records)
+    preview.records.push_back(Record::Copy(kv));
+  return preview;
 }
 
 }  // namespace strata::embed::shared

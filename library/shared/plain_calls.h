@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,18 +28,22 @@ struct PlainTerms {
   std::vector<KeyRange> ranges = {};
   std::vector<Compare> compares = {};
   std::vector<Compare> required = {};
+  uint64_t previewed_by = 0;
+  bool wants_preview = false;
 };
 
 struct PlainReply {
   enum class Outcome {
     kWritten,
     kConflict,  // `revision` is that of the writer's last compaction
+    kPreview,   // a conflict, with a LocalStore::Preview by the writer `number`
     kDeclined,  // without an effect; the caller needs another kind of call
   };
 
   Outcome outcome = Outcome::kDeclined;
   Revision revision = {};
-  int64_t number = 0;  // PlainWrite::Result::deleted; for kAdd, the sum
+  int64_t number = 0;        // PlainWrite::Result::deleted; for kAdd, the sum
+  std::string records = {};  // of a preview: an encoded std::vector<KeyValue>
 };
 
 void Fields(auto& io, KeyRange& m) { io(m.key, m.end); }
@@ -47,9 +52,15 @@ void Fields(auto& io, Compare& m) {
   io(m.range, m.result, m.target, m.number, m.value);
 }
 void Fields(auto& io, PlainTerms& m) {
-  io(m.by, m.delta, m.revision, m.keys, m.ranges, m.compares, m.required);
+  io(m.by, m.delta, m.revision, m.keys, m.ranges, m.compares, m.required,
+     m.previewed_by, m.wants_preview);
 }
-void Fields(auto& io, PlainReply& m) { io(m.outcome, m.revision, m.number); }
+void Fields(auto& io, PlainReply& m) {
+  io(m.outcome, m.revision, m.number, m.records);
+}
+void Fields(auto& io, KeyValue& m) {
+  io(m.key, m.create_revision, m.mod_revision, m.version, m.value, m.lease);
+}
 
 // The Mailbox::Trait bits of a request.
 uint8_t TraitsOf(const Request& request);
@@ -74,5 +85,12 @@ StatusOr<PlainReply> PlainReplyTo(
 // The reply to one that is not.
 StatusOr<PlainReply> PlainReplyTo(const NodeDb::GroupedCommit& unlogged,
                                   Revision compacted);
+
+// Nullopt if the records are too large, or cannot be read.
+// REQUIRES: called inside NodeDb::CommitGroup
+std::optional<PlainReply> PreviewReplyTo(const NodeDb::GroupedCommit& conflict,
+                                         const NodeDb& db, uint64_t writer);
+// REQUIRES: `reply` is a kPreview
+StatusOr<api::LocalStore::Preview> PreviewOf(const PlainReply& reply);
 
 }  // namespace strata::embed::shared

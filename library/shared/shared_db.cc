@@ -141,8 +141,7 @@ class SharedDb final : public StoreDb<SharedDb>, public api::LocalStore {
   StatusOr<std::optional<int64_t>> TryAdd(const Addition& addition) override;
   // The other processes need every record in the log.
   StatusOr<bool> TryLoad(const Piece& /*piece*/) override { return false; }
-  // A replica has no write that waits for its sync.
-  Status AwaitDurable(Revision /*revision*/) override { return Status::Ok(); }
+  Status AwaitDurable(Revision revision) override;
   StatusOr<Revision> BeginExclusive(uint64_t /*attempt*/) override {
     return api::ExclusiveUnsupportedError();
   }
@@ -428,7 +427,9 @@ StatusOr<std::optional<WriteResult>> SharedDb::TryCommit(const Commit& commit) {
                       .keys = {std::from_range, reads.keys},
                       .ranges = {std::from_range, reads.ranges},
                       .compares = {std::from_range, reads.compares},
-                      .required = {std::from_range, commit.required}};
+                      .required = {std::from_range, commit.required},
+                      .previewed_by = commit.previewed_by,
+                      .wants_preview = commit.preview != nullptr};
   ASSIGN_OR_RETURN(PlainReply reply,
                    SubmitPlain(Method::kCommit, commit.ops, terms));
   // The transaction's view keeps no tombstone in the writer, which cannot rule
@@ -445,8 +446,18 @@ StatusOr<std::optional<WriteResult>> SharedDb::TryCommit(const Commit& commit) {
     }
     ASSIGN_OR_RETURN(reply, SubmitPlain(Method::kCommit, commit.ops, terms));
   }
+  if (reply.outcome == Outcome::kPreview && commit.preview != nullptr) {
+    ASSIGN_OR_RETURN(*commit.preview, PreviewOf(reply));
+  }
   if (reply.outcome != Outcome::kWritten) return std::optional<WriteResult>();
   return std::optional(WriteResult{reply.revision, reply.number == 0});
+}
+
+Status SharedDb::AwaitDurable(Revision revision) {
+  if (revision <= current_->revision()) return Status::Ok();
+  RETURN_IF_ERROR(Ask<std::monostate>({Method::kAwaitSync}).status());
+  ASSIGN_OR_RETURN(const Revision durable, CurrentRevision());
+  return revision <= durable ? Status::Ok() : api::UnsyncedReadError();
 }
 
 StatusOr<std::optional<int64_t>> SharedDb::TryAdd(const Addition& addition) {

@@ -17,7 +17,7 @@ namespace strata::embed::shared {
 
 // Processes must agree on it. It changes with SharedMemory, the messages, or
 // the effect of a log entry.
-inline constexpr uint32_t kStateVersion = 4;
+inline constexpr uint32_t kStateVersion = 5;
 
 // The locks of the file. Every version has these, and the first three fields.
 inline constexpr uint32_t kEntranceLock = 0;

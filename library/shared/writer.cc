@@ -21,7 +21,6 @@ namespace {
 using etcdserverpb::InternalRaftRequest;
 
 constexpr Duration kExtensionInterval = std::chrono::milliseconds(250);
-constexpr Duration kGatherMax = std::chrono::milliseconds(2);
 
 thread_local bool caller_serves = false;
 
@@ -63,6 +62,7 @@ Writer::Writer(const std::string& directory, const DbOptions& options,
       memory_(memory),
       mailbox_(&memory->mailbox, env_, SharedPaths(directory).folder),
       clock_offset_(MonotonicOffset()),
+      name_(static_cast<uint64_t>(MachineNow().count()) | 1),
       db_(options) {}
 
 Status Writer::Start() {
@@ -241,6 +241,11 @@ Writer::Served Writer::ServePosted(uint8_t traits) {
     lease_loop_ = NewLazyLoop("strata-leases");
     ExtendWaitingLeases(lease_loop_.get());
   }
+  Group group = DispatchAll(calls);
+  return Commit(&group);
+}
+
+Writer::Group Writer::DispatchAll(const std::vector<CallId>& calls) {
   Group group;
   group.plain_calls.reserve(calls.size());  // so that none of them moves
   group.plain.reserve(calls.size());
@@ -248,7 +253,7 @@ Writer::Served Writer::ServePosted(uint8_t traits) {
     const Status dispatched = Dispatch(call, &group);
     if (!dispatched.ok()) Answer(call, Encode(dispatched));
   }
-  return Commit(&group);
+  return group;
 }
 
 void Writer::Park(const IsGone& is_gone) {
@@ -274,6 +279,9 @@ Status Writer::Dispatch(CallId call, Group* group) {
   if (mailbox_.Has(call, Mailbox::kPlain)) {
     PlainCall& plain = group->plain_calls.emplace_back(std::move(message));
     ASSIGN_OR_RETURN(NodeDb::GroupedCommit commit, plain.Decode(call));
+    // A writer whose sync has failed may have shown writes that are lost.
+    if (const uint64_t by = commit.commit.previewed_by; by != 0 && by != name_)
+      commit.outcome.emplace(std::optional<WriteResult>());
     group->plain.push_back(std::move(commit));
     return Status::Ok();
   }
@@ -342,6 +350,8 @@ std::string Writer::Query(const Request& request) {
       return Encode(ChangeKept(request, &db_));
     case Method::kPurge:
       return EncodeReply(PurgeFor(request, &db_));
+    case Method::kAwaitSync:  // a query is served between groups
+      return Encode(Status::Ok());
     default:
       return Encode(InternalError("another process has sent an unknown call"));
   }
@@ -392,60 +402,6 @@ void Writer::Erase(CallId call) {
     return !mailbox_.IsAbandoned(call);
   });
   if (erased.ok() || !db_.closed()) Answer(call, EncodeReply(erased));
-}
-
-Writer::Served Writer::Commit(Group* group) {
-  const size_t count = group->messages.size() + group->plain.size();
-  if (count == 0) return Served::kOther;
-  const bool syncs =
-      std::ranges::any_of(group->messages, &Write::sync) ||
-      std::ranges::any_of(group->plain, &NodeDb::GroupedCommit::sync);
-  const Time began = syncs ? MonotonicNow() : Time();
-  waiting_after_sync_ = syncs ? std::nullopt : std::optional<size_t>(0);
-  if (!group->messages.empty()) CommitMessages(&group->messages);
-  if (!group->plain.empty()) CommitPlain(group->plain);
-  if (!syncs) return Served::kUnsyncedWrites;
-  // Callers that just got a reply often write again. If the next sync began
-  // without them, they would take turns with the others, at half the rate.
-  AwaitCalls(count + waiting_after_sync_.value_or(0),
-             std::min((MonotonicNow() - began) / 2, kGatherMax));
-  return Served::kOther;
-}
-
-void Writer::CommitMessages(std::vector<Write>* writes) {
-  std::vector<NodeDb::GroupedWrite> group;
-  group.reserve(writes->size());
-  for (Write& write : *writes) {
-    group.push_back({.request = &write.request,
-                     .sync = write.sync,
-                     .etcd_quota = write.etcd_quota});
-  }
-  db_.WriteGroup(group);
-  for (size_t i = 0; i < group.size(); ++i) {
-    // OnApplied has replied to those that were applied.
-    const Status& refusal = group[i].status;
-    if (!refusal.ok()) Answer((*writes)[i].call, Encode(refusal));
-  }
-}
-
-// What is not logged is answered only now, when the writes that it has met are
-// durable and published.
-void Writer::CommitPlain(std::span<NodeDb::GroupedCommit> commits) {
-  db_.CommitGroup(commits);
-  for (const NodeDb::GroupedCommit& one : commits) {
-    if (!mailbox_.IsTaken(one.call)) continue;
-    const Revision compacted = db_.node()->store()->compact_revision();
-    Answer(one.call, EncodeReply(PlainReplyTo(one, compacted)));
-  }
-}
-
-void Writer::AwaitCalls(size_t count, Duration timeout) {
-  const Time deadline = MonotonicNow() + timeout;
-  for (; timeout > Duration::zero(); timeout = deadline - MonotonicNow()) {
-    const uint32_t seen = mailbox_.posted()->Read();
-    if (mailbox_.CountPosted() >= count) return;
-    mailbox_.posted()->Wait(seen, timeout);
-  }
 }
 
 }  // namespace strata::embed::shared

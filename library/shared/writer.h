@@ -53,6 +53,7 @@ class Writer final : private node::ApplyHook {
     std::vector<PlainCall> plain_calls;  // `plain` borrows from these
     std::vector<NodeDb::GroupedCommit> plain;
   };
+  class Retries;
   enum class Served { kNothing, kUnsyncedWrites, kOther };
 
   bool WantsResult(
@@ -81,6 +82,7 @@ class Writer final : private node::ApplyHook {
   void AgeLocks();
   void RestoreLeases();
   void ExtendWaitingLeases(Loop* loop);
+  Group DispatchAll(const std::vector<CallId>& calls);
   // Serves the call, or adds it to `group`.
   Status Dispatch(CallId call, Group* group);
   Status AddWrite(CallId call, const Request& request,
@@ -91,9 +93,14 @@ class Writer final : private node::ApplyHook {
   StatusOr<ArchiveStatus> IsArchived(Revision revision);
   void Shrink(CallId call);  // on shrink_loop_
   void Erase(CallId call);   // on shrink_loop_
+
+  // In writer_groups.cc.
   Served Commit(Group* group);
   void CommitMessages(std::vector<Write>* writes);
-  void CommitPlain(std::span<NodeDb::GroupedCommit> commits);
+  // Returns the number of callers that have waited for the sync.
+  size_t CommitPlain(NodeDb::Commits commits);
+  // Returns the number of `commits`.
+  size_t AnswerUnlogged(std::span<const NodeDb::GroupedCommit> commits);
   void AwaitCalls(size_t count, Duration timeout);
 
   const std::string directory_;
@@ -101,6 +108,7 @@ class Writer final : private node::ApplyHook {
   SharedMemory* const memory_;
   Mailbox mailbox_;
   const Duration clock_offset_;
+  const uint64_t name_;  // in previews: no other writer has it, and it is not 0
   LeaseTimes lease_times_;
   std::string revoked_keys_;  // encoded, for the entry that is being applied
   std::string entry_;         // reused by OnApplied

@@ -27,7 +27,9 @@ class GuardedDb : public ForwardingDb<GuardedDb<Base, Runner>, Base> {
 
   Runner* guard() const { return &guard_; }
   // Call before the first use, if each Db of the guard has a LocalStore.
-  void OfferLocalStore() { local_.emplace(&guard_); }
+  void OfferLocalStore(bool gives_previews = false) {
+    local_.emplace(&guard_, gives_previews);
+  }
 
   StatusOr<ShrinkProgress> Shrink(
       std::function<bool(const ShrinkProgress&)> progress) override {

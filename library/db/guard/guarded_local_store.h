@@ -14,8 +14,10 @@ namespace strata::api {
 template <typename Runner>
 class GuardedLocalStore final : public LocalStore {
  public:
-  explicit GuardedLocalStore(Runner* guard) : guard_(guard) {}
+  GuardedLocalStore(Runner* guard, bool gives_previews)
+      : guard_(guard), gives_previews_(gives_previews) {}
 
+  bool gives_previews() const override { return gives_previews_; }
   StatusOr<std::optional<Record>> ReadAt(std::string_view key,
                                          Revision* at) override {
     return Run(CallKind::kGet, &LocalStore::ReadAt, key, at);
@@ -55,6 +57,7 @@ class GuardedLocalStore final : public LocalStore {
   }
 
   Runner* const guard_;
+  const bool gives_previews_;
 };
 
 }  // namespace strata::api

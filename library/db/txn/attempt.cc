@@ -58,6 +58,7 @@ Status Attempt::NoteOutdated(Status status) {
 
 Status Attempt::OpenView() {
   if (view_.has_value()) return Status::Ok();
+  if (preview_.writer != 0) RETURN_IF_ERROR(AwaitDurable());
   struct Sight {
     ~Sight() { views_see_withheld = false; }
   } const sight;
@@ -88,8 +89,25 @@ StatusOr<RangeResult> Attempt::Read(RangeRequest request) {
   return result;
 }
 
+const Record* Attempt::ReadPreviewed(std::string_view key) {
+  // Once AwaitDurable has been called, nothing else would wait for the sync.
+  if (!sees_withheld_ || (has_read_ && revision_ != preview_.revision))
+    return nullptr;
+  for (const Record& record : preview_.records) {
+    if (record->key != key) continue;
+    revision_ = preview_.revision;
+    has_read_ = true;
+    return &record;
+  }
+  return nullptr;
+}
+
 StatusOr<std::optional<Record>> Attempt::ReadKey(std::string_view key) {
   if (local_ == nullptr) return FirstRecord(Read({.range = {.key = key}}));
+  if (const Record* const record = ReadPreviewed(key)) {
+    return (*record)->mod_revision == Revision() ? std::optional<Record>()
+                                                 : std::optional(*record);
+  }
   if (hold_ || sees_withheld_) RETURN_IF_ERROR(OpenView());
   StatusOr<std::optional<Record>> record =
       view_.has_value() ? view_->Get(key) : local_->ReadAt(key, &revision_);

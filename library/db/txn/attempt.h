@@ -43,15 +43,18 @@ class Attempt {
     // That view has the writes that wait for their sync. Needs a LocalStore.
     bool sees_withheld = false;
     Revision revision = {};  // 0: that of the first read
+    // With the program's keys. Needs sees_withheld.
+    LocalStore::Preview preview = {};
   };
   // `local` is null if `db` has no LocalStore. Both outlive this object.
-  Attempt(Db* db, const LocalAccess* local, const Options& options)
+  Attempt(Db* db, const LocalAccess* local, Options options)
       : db_(db),
         local_(local),
         hold_(options.hold),
         sees_withheld_(options.sees_withheld),
         has_read_(options.revision != Revision()),
-        revision_(options.revision) {}
+        revision_(options.revision),
+        preview_(std::move(options.preview)) {}
   ~Attempt() { EndIterators(); }
   Attempt(const Attempt&) = delete;
   Attempt& operator=(const Attempt&) = delete;
@@ -92,6 +95,11 @@ class Attempt {
   Revision revision() const { return revision_; }  // 0 before the first read
   bool outdated() const { return outdated_; }
   bool needs_commit() const { return write_count() > 0 || !required_.empty(); }
+  bool fits_preview() const {
+    return read_keys_.size() <= LocalStore::Preview::kKeysMax &&
+           read_ranges_.empty() && passed_.empty() && noted_keys_.empty() &&
+           noted_ranges_.empty() && cleared_.empty();
+  }
   // A commit has more operations if a deleted range contains a put.
   size_t write_count() const {
     return puts_.size() + deleted_keys_.size() + deleted_ranges_.size();
@@ -147,6 +155,8 @@ class Attempt {
   Status OpenView();
   Status NoteOutdated(Status status);  // returns its argument
   StatusOr<RangeResult> Read(RangeRequest request);
+  // Null if the preview lacks the key, or is of another revision.
+  const Record* ReadPreviewed(std::string_view key);
   StatusOr<std::optional<Record>> ReadKey(std::string_view key);
   void AddRead(std::string_view key, Revision mod_revision);
   // The first `limit` stored keys or more, without those that were overwritten.
@@ -179,6 +189,7 @@ class Attempt {
   bool has_read_;  // a view must be of revision_
   std::optional<ReadView> view_;
   Revision revision_;
+  const LocalStore::Preview preview_;
   bool outdated_ = false;
   std::shared_ptr<Attempt*> for_iterators_;  // points to null once they end
 

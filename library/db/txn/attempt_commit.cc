@@ -134,7 +134,16 @@ StatusOr<std::optional<WriteResult>> Attempt::CommitLocally(
   };
   commit.ops = ops;
   commit.writes = write_count();
-  return local_->TryCommit(commit);
+  commit.previewed_by = preview_.writer;
+  StatusOr<std::optional<WriteResult>> written = local_->TryCommit(commit);
+  if (commit.preview != nullptr && stored.adds_prefix()) {
+    for (size_t i = 0; Record& record : commit.preview->records) {
+      KeyValue kv = *record;
+      kv.key = read_keys_[i++].key;
+      record = Record::Copy(kv);
+    }
+  }
+  return written;
 }
 
 Footprint Attempt::FootprintUnder(const std::string& prefix) {

@@ -25,6 +25,17 @@ inline thread_local bool views_see_withheld = false;
 // stored ones, and a write's author is current_author. Thread-safe.
 class LocalStore {
  public:
+  // The newest records of the keys that a conflicting attempt has read. A store
+  // whose views cannot see withheld writes gives these to the next attempt, and
+  // delays its sync briefly for that attempt's commit.
+  struct Preview {
+    static constexpr size_t kKeysMax = 64;
+
+    uint64_t writer = 0;  // the store's name for its source; 0: there is none
+    Revision revision = {};
+    // In the order of the reads. A missing key has no mod_revision.
+    std::vector<Record> records = {};
+  };
   struct Commit {
     Status Check() const {
       for (const Compare& compare : required) {
@@ -51,6 +62,8 @@ class LocalStore {
     // May be called, on any thread, when the next attempt can read the writes.
     // It must not block.
     std::function<void(Revision)> on_applied = nullptr;
+    uint64_t previewed_by = 0;   // the writer of this attempt's Preview
+    Preview* preview = nullptr;  // a conflict may fill it
     // Counts the keys that one of reads.ranges had at reads.revision.
     std::function<StatusOr<int64_t>(size_t index)> count_range = nullptr;
   };
@@ -65,6 +78,8 @@ class LocalStore {
     uint64_t batch_puts = 0;  // of its largest batch
   };
 
+  // Whether it is worth asking for a Preview. Constant.
+  virtual bool gives_previews() const { return false; }
   // Reads at `*at`. If that is 0, sets it to the current revision.
   virtual StatusOr<std::optional<Record>> ReadAt(std::string_view key,
                                                  Revision* at) = 0;
@@ -79,7 +94,7 @@ class LocalStore {
   // its batches have to go through Db::Write. A piece without batches only asks
   // whether the store takes any.
   virtual StatusOr<bool> TryLoad(const Piece& piece) = 0;
-  // Waits until ordinary reads see `revision`, which a view has seen early.
+  // Waits until ordinary reads see `revision`, which was seen early.
   virtual Status AwaitDurable(Revision revision) = 0;
 
   // Holds back all other changes of keys until EndExclusive, which may be
@@ -97,6 +112,11 @@ inline Status RequirementFailedError() {
              "a condition that the transaction requires does not hold, or a "
              "lock was lost or belongs to another store; nothing was written")
       .WithReason(Reason::kRequirementFailed);
+}
+
+inline Status UnsyncedReadError() {
+  return UnavailableError(
+      "the transaction has read a write that the log has failed to sync");
 }
 
 inline Status ExclusiveUnsupportedError() {

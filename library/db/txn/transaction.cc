@@ -21,6 +21,10 @@ namespace api {
 namespace {
 
 constexpr Duration kPatienceMin = std::chrono::seconds(2);
+// A transaction asks for a LocalStore::Preview in this many attempts, if they
+// are this quick. Otherwise the TurnQueue and the Priority serve it better.
+constexpr int kPreviewsMax = 8;
+constexpr Duration kPreviewedTimeMax = std::chrono::microseconds(500);
 
 // Decides when a transaction has lost often enough to take priority, which
 // costs several writes and delays other processes.
@@ -53,6 +57,7 @@ class Losses {
 //   open       -> committing  Commit; it enters the TurnQueue
 //   committing -> ended       its turn has come, and the compares hold
 //   committing -> retrying    they do not; it keeps its place
+//   committing -> open        they do not, and the store has given a Preview
 //   retrying   -> open        it has the Priority, if it is starving
 //
 // An attempt without writes ends immediately, and so does any error of Commit.
@@ -142,7 +147,8 @@ class RetryingTransaction final : public Transaction {
     attempt_.emplace(
         db_, local(),
         Attempt::Options{.hold = hold_ || queue_->reads_views(),
-                         .sees_withheld = attempts_ > 0 && local() != nullptr});
+                         .sees_withheld = attempts_ > 0 && local() != nullptr,
+                         .preview = std::exchange(preview_, {})});
     attempt_id_ = queue_->attempts().Open(/*has_turn=*/attempts_ > 0);
     began_ = queue_->Now();
     phase_ = Phase::kOpen;
@@ -161,7 +167,7 @@ class RetryingTransaction final : public Transaction {
   StatusOr<Outcome> Step();
   bool MayWait();
   StatusOr<Outcome> TryCommit();
-  // Returns nullopt after a conflict.
+  // Returns nullopt after a conflict without a Preview.
   StatusOr<std::optional<Outcome>> Send();
   StatusOr<Outcome> Retry();
 
@@ -179,9 +185,11 @@ class RetryingTransaction final : public Transaction {
   std::optional<Attempt> attempt_;
   uint64_t attempt_id_ = 0;
   Footprint keys_;
-  int attempts_ = 0;  // that have ended
-  Time began_{};      // the attempt
+  LocalStore::Preview preview_;  // for the next attempt
+  int attempts_ = 0;             // that have ended
+  Time began_{};                 // the attempt
   Duration patience_ = kPatienceMin;
+  bool wants_preview_ = false;
   bool queued_ = false;
   bool exclusive_ = false;
   bool hold_ = false;  // a compaction has overtaken an attempt
@@ -252,6 +260,10 @@ StatusOr<Transaction::Outcome> RetryingTransaction::Step() {
     RETURN_IF_ERROR(End(Revision()));
     return Outcome{.revision = attempt_->revision(), .unchanged = true};
   }
+  wants_preview_ = local() != nullptr && local_.store()->gives_previews() &&
+                   attempts_ <= kPreviewsMax && attempt_->fits_preview() &&
+                   priority_.idle() &&
+                   queue_->Now() - began_ <= kPreviewedTimeMax;
   const bool needs_turn =
       !exclusive_ && (queued_ || local() == nullptr || !queue_->empty() ||
                       Priority::MayHaveClaims(db_, queue_, began_));
@@ -277,7 +289,10 @@ StatusOr<std::optional<Transaction::Outcome>> RetryingTransaction::Send() {
   } else if (!purged) {
     LocalStore::Commit commit = {.exclusive = exclusive_ ? attempt_id_ : 0};
     // The next in line need not wait for this one's sync.
-    if (queued_) {
+    if (wants_preview_) {
+      commit.preview = &preview_;
+      if (std::exchange(queued_, false)) queue_->Leave(&place_, Revision());
+    } else if (queued_) {
       commit.on_applied = [this](Revision revision) {
         queue_->Leave(&place_, revision);
       };
@@ -286,7 +301,10 @@ StatusOr<std::optional<Transaction::Outcome>> RetryingTransaction::Send() {
   }
   if (!written.has_value()) {
     losses_.Add(began_);
-    return std::optional<Outcome>();
+    if (preview_.writer == 0) return std::optional<Outcome>();
+    if (attempts_ >= attempts_max_) return TooManyConflicts(attempts_max_);
+    Open();
+    return std::optional(Outcome{.kind = Outcome::Kind::kRetry});
   }
   RETURN_IF_ERROR(End(written->revision));
   return std::optional(
@@ -313,6 +331,7 @@ StatusOr<Transaction::Outcome> RetryingTransaction::TryCommit() {
   ASSIGN_OR_RETURN(const std::optional<Outcome> committed, Send());
   if (committed.has_value()) return *committed;
   if (priority_.held() && losses_.PriorityIsUseless()) priority_.Release();
+  if (!queued_) EnterQueue();
   return Retry();
 }
 

@@ -21,6 +21,7 @@
 #include "base/check.h"
 #include "base/testing/recording_logger.h"
 #include "strata/db.h"
+#include "strata/prefixed.h"
 #include "strata/restore.h"
 #include "strata/transaction.h"
 #include "tests/correctness/plants/planted.h"
@@ -34,8 +35,7 @@ std::atomic<int> file_syncs = 0;
 // Replaces the C library's, to interrupt a writer that has logged a write.
 extern "C" int fdatasync(int descriptor) {
   while (syncs_stall) std::this_thread::sleep_for(std::chrono::milliseconds(5));
-  ++file_syncs;
-  if (signal_at_log_sync != 0 &&
+  if (++file_syncs > 0 && signal_at_log_sync != 0 &&
       std::filesystem::read_symlink("/proc/self/fd/" +
                                     std::to_string(descriptor))
               .extension() == ".wal") {
@@ -74,16 +74,40 @@ std::vector<std::string> NextValues(WatchReader* watch, size_t count) {
 constexpr int kAdders = 8;
 constexpr int kAdditions = 100;  // of each
 
+int64_t AddByIncrement(Db* db) { return db->Increment("n").value(); }
+
+// Keeps "m" equal to "n". Some attempts read what the ones before them have
+// not.
+int64_t AddByTransaction(Db* db) {
+  int64_t sum = 0;
+  const auto add = [&](Transaction& txn) -> Status {
+    ASSIGN_OR_RETURN(sum, txn.Increment("n", 1));
+    if (sum % 23 == 0) {
+      ASSIGN_OR_RETURN(const auto copies, txn.Range({.range = {"m", "n"}}));
+      EXPECT_EQ(copies.at(0)->value, std::to_string(sum - 1));
+    } else if (sum % 29 == 0) {
+      EXPECT_TRUE(txn.Get(std::to_string(sum - 1)).value().has_value());
+    }
+    EXPECT_EQ(txn.Increment("m", 1).value(), sum);
+    txn.Put(std::to_string(sum), "");
+    return Status::Ok();
+  };
+  CHECK_OK(Transact(db, add));
+  return sum;
+}
+
 // Half of the threads use each Db. Every sum must be returned once.
-void ExpectDistinctSums(Db* one, Db* other) {
+void ExpectDistinctSums(Db* one, Db* other,
+                        int64_t (*add)(Db*) = AddByIncrement) {
   std::vector<int64_t> sums(size_t{kAdders} * kAdditions);
   std::vector<std::thread> threads;
   threads.reserve(kAdders);
   for (size_t adder = 0; adder < kAdders; ++adder) {
-    threads.emplace_back([&sums, adder, db = adder % 2 == 0 ? one : other] {
-      for (size_t i = adder; i < sums.size(); i += kAdders)
-        sums[i] = db->Increment("n").value();
-    });
+    threads.emplace_back(
+        [&sums, add, adder, db = adder % 2 == 0 ? one : other] {
+          for (size_t i = adder; i < sums.size(); i += kAdders)
+            sums[i] = add(db);
+        });
   }
   for (std::thread& thread : threads) thread.join();
   std::ranges::sort(sums);
@@ -111,13 +135,14 @@ class SharedTest : public ::testing::Test {
     return TryOpen(std::move(options)).value();
   }
 
-  // Starts a process that puts k=old, and raises `signal` in its next write.
-  void ForkWriter(int signal) {
+  // Starts a process that puts k=old, and raises `signal` in a later write.
+  void ForkWriter(int signal, int syncs_before = 0) {
     writer_ = fork();
     if (writer_ == 0) {
       prctl(PR_SET_PDEATHSIG, SIGKILL);
       const auto db = Open();
       CHECK_OK(db->Put("k", "old"));
+      file_syncs = -syncs_before;
       signal_at_log_sync = signal;
       raise(SIGSTOP);
       for (;;) pause();
@@ -218,6 +243,23 @@ TEST_F(SharedTest, IncrementsShareTheirSyncs) {
   const int before = file_syncs;
   ExpectDistinctSums(writer.get(), other.get());
   EXPECT_LT(file_syncs - before, kAdders * kAdditions);
+}
+
+TEST_F(SharedTest, TransactionsThatConflictShareTheirSyncs) {
+  const auto writer = Open();
+  const auto other = Open();
+  const auto one = Prefixed(writer.get(), "p/");
+  const auto two = Prefixed(other.get(), "p/");
+  const int before = file_syncs;
+  ExpectDistinctSums(one.get(), two.get(), AddByTransaction);
+  EXPECT_LT(file_syncs - before, kAdders * kAdditions);
+}
+
+TEST_F(SharedTest, TransactionsThatConflictSurviveTheirWriter) {
+  ForkWriter(SIGKILL, /*syncs_before=*/20);
+  const auto one = Open();
+  ExpectDistinctSums(one.get(), Open().get(), AddByTransaction);
+  EXPECT_TRUE(WriterWasKilled());
 }
 
 TEST_F(SharedTest, CallersThatServeEachOtherLoseNoIncrement) {
