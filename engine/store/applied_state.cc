@@ -340,11 +340,8 @@ StatusOr<Revision> AppliedState::RevokeLease(LeaseId id) {
   RETURN_IF_ERROR(CheckLease(id));
   if (id == LeaseId(0)) return errors::LeaseNotFound();
   BeginEntry();
-  for (const std::string& key :
-       revoked_keys_ != nullptr ? *revoked_keys_ : leases_.Keys(id)) {
-    const StatusOr<bool> existed = Write(PlainOp::Delete({key, {}}));
-    if (!existed.ok()) return Fail(existed.status());
-    if (!*existed) return Fail(DataLossError("a lease has a missing key"));
+  if (Status deleted = DeleteLeasedKeys(id); !deleted.ok()) {
+    return Fail(std::move(deleted));
   }
   if (revoked_keys_ != nullptr) return EndChanges();
   leases_.Remove(id);

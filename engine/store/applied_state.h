@@ -159,6 +159,7 @@ class AppliedState {
   Status AddOps(std::string_view ops, size_t* count);
   // Applies and clears group_.
   Status AddGroup();
+  Status DeleteLeasedKeys(LeaseId id);
   // Replaces a delta that a batch has filled with a run, which is smaller.
   Status PackDelta(uint64_t* packed_bytes);
   // Both return the number of deleted keys. An empty `end` is no bound.

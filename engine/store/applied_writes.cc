@@ -1,4 +1,5 @@
-// The parts of AppliedState that change many keys: batches and range deletes.
+// The parts of AppliedState that change many keys: batches, revocations and
+// range deletes.
 
 #include <algorithm>
 #include <array>
@@ -146,6 +147,23 @@ Status AppliedState::PackDelta(uint64_t* packed_bytes) {
   if (keyspace_.index.is_split()) {
     keyspace_.index.Replace(delta, std::move(run), {});
   }
+  return Status::Ok();
+}
+
+// Each delete frees more memory in the lease table than it takes here.
+Status AppliedState::DeleteLeasedKeys(LeaseId id) {
+  uint64_t packed_bytes = 0;
+  const auto erase = [&](std::string_view key) -> Status {
+    ASSIGN_OR_RETURN(const bool existed, Write(PlainOp::Delete({key, {}})));
+    if (!existed) return DataLossError("a lease has a missing key");
+    return changes_ % kGroupKeys == 0 ? PackDelta(&packed_bytes) : Status::Ok();
+  };
+  if (revoked_keys_ != nullptr) {
+    for (const std::string& key : *revoked_keys_) RETURN_IF_ERROR(erase(key));
+    return Status::Ok();
+  }
+  while (const auto first = leases_.KeyFrom(id, {}))
+    RETURN_IF_ERROR(erase(*first));
   return Status::Ok();
 }
 

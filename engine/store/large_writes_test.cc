@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <deque>
+#include <fstream>
 #include <memory>
 #include <string>
 
@@ -46,7 +47,14 @@ int64_t CountKeys(IndexBed* bed) {
 // Always 0 with another allocator than glibc's, as under a sanitizer.
 int64_t HeapBytes() {
   const struct mallinfo2 heap = mallinfo2();
-  return static_cast<int64_t>(heap.uordblks + heap.hblkhd);
+  if (heap.arena == 0) return 0;
+  // Huge pages are mapped apart from the heap.
+  std::ifstream status("/proc/self/status");
+  for (std::string word; status >> word && word != "VmData:";) {
+  }
+  int64_t kibibytes = 0;
+  CHECK(status >> kibibytes);
+  return (kibibytes << 10) - static_cast<int64_t>(heap.fordblks);
 }
 
 StoreOptions WithIndexFiles(Env* env) {
@@ -188,6 +196,26 @@ TEST(LargeWritesTest, ABatchStaysWithinItsCost) {
             static_cast<int64_t>(kCopiesOfLargeBatch * ops.size() +
                                  kBytesPerBatchOperation * kKeys));
   EXPECT_EQ(CountKeys(&bed), int64_t{kKeys});
+}
+
+TEST(LargeWritesTest, ARevocationFreesMoreMemoryThanItTakes) {
+  constexpr uint64_t kKeys = 200'000;
+  FakeEnv env;
+  IndexBed bed(&env, WithIndexFiles(&env));
+  CHECK_OK(bed.store()->GrantLease({.id = LeaseId(1), .ttl_seconds = 60}));
+  bed.EndEntry();
+  std::string ops;
+  for (uint64_t i = 0; i < kKeys; ++i)
+    AppendOp(&ops, {.key = NumberedKey(i), .lease = LeaseId(1)});
+  WriteEntry(&bed, ops);
+  bed.Work(kSettled);
+  const int64_t before = HeapBytes();
+  CHECK_OK(bed.store()->RevokeLease(LeaseId(1)));
+  bed.EndEntry();
+  EXPECT_LE(HeapBytes(), before);
+  EXPECT_EQ(CountKeys(&bed), 0);
+  bed.Work(kSettled);
+  EXPECT_EQ(bed.store()->flushed(), LogIndex(3));
 }
 
 TEST(LargeWritesTest, ALargeRevisionIsReadInParts) {
