@@ -9,14 +9,37 @@
 
 namespace strata {
 
+inline constexpr size_t kHugePageBytes = 2 << 20;
+
 struct FreeLargeBuffer {
   void operator()(char* bytes) const;
+  size_t mapped = 0;  // bytes; 0 if they are from the heap
 };
 using LargeBuffer = std::unique_ptr<char[], FreeLargeBuffer>;
 
 // Allocates uninitialized memory that is about to be filled. It uses huge pages
-// where possible, so touching 64 MB costs 32 faults instead of 16,384.
+// where possible, so touching 64 MB costs 32 faults instead of 16,384. Null
+// if there is no memory.
 LargeBuffer NewLargeBuffer(size_t size);
+
+// The same from `new`, unless the size is a multiple of kHugePageBytes.
+class MemoryBlock {
+ public:
+  MemoryBlock() = default;
+  explicit MemoryBlock(size_t bytes) : bytes_(bytes) {
+    if (bytes % kHugePageBytes == 0) huge_ = NewLargeBuffer(bytes);
+    if (huge_ == nullptr)
+      other_ = std::make_unique_for_overwrite<char[]>(bytes);
+  }
+
+  char* data() const { return huge_ != nullptr ? huge_.get() : other_.get(); }
+  size_t bytes() const { return bytes_; }
+
+ private:
+  LargeBuffer huge_;
+  std::unique_ptr<char[]> other_;
+  size_t bytes_ = 0;
+};
 
 // Prefetches these bytes into the CPU cache. They need not be mapped.
 inline void PrefetchLines(const void* begin, size_t bytes) {

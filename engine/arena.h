@@ -8,14 +8,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory.h"
 #include "base/mutex.h"
 
 namespace strata::engine {
-
-struct ArenaBlock {
-  std::unique_ptr<char[]> data;
-  size_t bytes = 0;
-};
 
 // Passes the blocks of one arena on to the next, because the first touch of new
 // memory costs more than filling it. Holds only those of the arena that ended
@@ -23,22 +19,22 @@ struct ArenaBlock {
 class SpareBlocks {
  public:
   // A block of `bytes` or a little more; without data if there is none.
-  ArenaBlock Take(size_t bytes) {
+  MemoryBlock Take(size_t bytes) {
     const MutexLock lock(&mutex_);
     const auto fit = std::ranges::find_if(blocks_, [bytes](const auto& block) {
-      return block.bytes >= bytes && block.bytes <= bytes + bytes / 4;
+      return block.bytes() >= bytes && block.bytes() <= bytes + bytes / 4;
     });
     if (fit == blocks_.end()) return {};
     std::swap(*fit, blocks_.back());
-    ArenaBlock block = std::move(blocks_.back());
+    MemoryBlock block = std::move(blocks_.back());
     blocks_.pop_back();
     return block;
   }
 
-  void Replace(std::vector<ArenaBlock> blocks) {
+  void Replace(std::vector<MemoryBlock> blocks) {
     size_t kept = 0;
-    std::erase_if(blocks, [&kept](const ArenaBlock& block) {
-      return (kept += block.bytes) > kMostBytes;
+    std::erase_if(blocks, [&kept](const MemoryBlock& block) {
+      return (kept += block.bytes()) > kMostBytes;
     });
     const MutexLock lock(&mutex_);
     blocks_.swap(blocks);
@@ -48,7 +44,7 @@ class SpareBlocks {
   static constexpr size_t kMostBytes = 20 << 20;  // a full memtable
 
   Mutex mutex_;
-  std::vector<ArenaBlock> blocks_ GUARDED_BY(mutex_);
+  std::vector<MemoryBlock> blocks_ GUARDED_BY(mutex_);
 };
 
 // Allocates bytes that never move, and frees them all together when it is
@@ -57,9 +53,10 @@ class SpareBlocks {
 class Arena {
  public:
   Arena() = default;
-  // `spares` may be null.
+  // For bytes that are kept for long. Beyond its first megabyte, such an arena
+  // takes huge pages. `spares` may be null.
   explicit Arena(std::shared_ptr<SpareBlocks> spares)
-      : spares_(std::move(spares)) {}
+      : spares_(std::move(spares)), lasts_(true) {}
   ~Arena() {
     if (spares_ != nullptr) spares_->Replace(std::move(full_));
   }
@@ -86,8 +83,8 @@ class Arena {
   // Frees all bytes, but keeps one block for reuse.
   void Clear() {
     full_.clear();
-    free_ = open_.data.get();
-    free_bytes_ = free_ == nullptr ? 0 : open_.bytes;
+    free_ = open_.data();
+    free_bytes_ = free_ == nullptr ? 0 : open_.bytes();
   }
 
  private:
@@ -96,35 +93,38 @@ class Arena {
 
   // A request larger than a block gets its own, and the open block stays.
   [[gnu::noinline]] char* AllocateBlock(size_t bytes) {
-    ArenaBlock block = NewBlock(std::max(bytes, next_bytes_));
-    char* const data = block.data.get();
     if (bytes >= next_bytes_) {
-      full_.push_back(std::move(block));
-      return data;
+      if (lasts_) next_bytes_ = std::min(2 * next_bytes_, kBlockBytes);
+      return full_.emplace_back(NewBlock(bytes)).data();
     }
-    if (open_.data != nullptr) full_.push_back(std::move(open_));
+    const bool huge = lasts_ && opened_bytes_ >= kHugePageBytes / 2;
+    MemoryBlock block = NewBlock(huge ? kHugePageBytes : next_bytes_);
+    if (open_.data() != nullptr) full_.push_back(std::move(open_));
     open_ = std::move(block);
-    free_ = data + bytes;
-    free_bytes_ = open_.bytes - bytes;
+    opened_bytes_ += open_.bytes();
+    free_ = open_.data() + bytes;
+    free_bytes_ = open_.bytes() - bytes;
     next_bytes_ = std::min(2 * next_bytes_, kBlockBytes);
-    return data;
+    return open_.data();
   }
 
   // The sizes are rounded, so that a block fits the next value like its own.
-  ArenaBlock NewBlock(size_t bytes) {
+  MemoryBlock NewBlock(size_t bytes) {
     if (spares_ != nullptr) {
       bytes = (bytes + kFirstBlockBytes - 1) & ~(kFirstBlockBytes - 1);
-      if (ArenaBlock spare = spares_->Take(bytes); spare.data) return spare;
+      if (MemoryBlock spare = spares_->Take(bytes); spare.data()) return spare;
     }
-    return {std::make_unique_for_overwrite<char[]>(bytes), bytes};
+    return MemoryBlock(bytes);
   }
 
   std::shared_ptr<SpareBlocks> spares_;
-  std::vector<ArenaBlock> full_;
-  ArenaBlock open_;
+  std::vector<MemoryBlock> full_;
+  MemoryBlock open_;
   char* free_ = nullptr;  // in the open block
   size_t free_bytes_ = 0;
   size_t next_bytes_ = kFirstBlockBytes;
+  size_t opened_bytes_ = 0;  // of all blocks that have been the open one
+  bool lasts_ = false;
 };
 
 }  // namespace strata::engine

@@ -129,18 +129,29 @@ GroupMemory ReadGroups(const std::string& root) {
 
 }  // namespace
 
-void FreeLargeBuffer::operator()(char* bytes) const { std::free(bytes); }
+void FreeLargeBuffer::operator()(char* bytes) const {
+  if (mapped == 0) return std::free(bytes);
+  munmap(bytes, mapped);
+}
 
+// aligned_alloc would keep the bytes that it skips, which count against a limit
+// of the process.
 LargeBuffer NewLargeBuffer(size_t size) {
-  constexpr size_t kLargePage = 2 << 20;
-  if (size < kLargePage) {
+  if (size < kHugePageBytes) {
     return LargeBuffer(
         static_cast<char*>(std::malloc(std::max<size_t>(size, 1))));
   }
-  const size_t rounded = (size + kLargePage - 1) / kLargePage * kLargePage;
-  void* const bytes = std::aligned_alloc(kLargePage, rounded);
-  if (bytes != nullptr) madvise(bytes, rounded, MADV_HUGEPAGE);
-  return LargeBuffer(static_cast<char*>(bytes));
+  size = (size + kHugePageBytes - 1) / kHugePageBytes * kHugePageBytes;
+  void* const mapped =
+      mmap(nullptr, size + kHugePageBytes, PROT_READ | PROT_WRITE,
+           MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (mapped == MAP_FAILED) return nullptr;
+  const size_t skipped = -reinterpret_cast<uintptr_t>(mapped) % kHugePageBytes;
+  char* const bytes = static_cast<char*>(mapped) + skipped;
+  if (skipped > 0) munmap(mapped, skipped);
+  munmap(bytes + size, kHugePageBytes - skipped);
+  madvise(bytes, size, MADV_HUGEPAGE);
+  return {bytes, {.mapped = size}};
 }
 
 uint64_t AvailableMemoryBytes(const std::string& root) {

@@ -14,10 +14,12 @@ namespace {
 constexpr size_t kDeltaFanout = 64;
 // The part of an inner node that a search reads.
 constexpr size_t kHeadsBytes = 128 + kDeltaFanout * sizeof(uint64_t);
-// The filter is built at this many keys. It has the right size for 160,000
-// keys, and passes more missing keys beyond that.
+// The filter is built at this many keys, and fits a CPU's nearest caches. Once
+// it is full, it is built again for 160,000 keys. It passes more missing keys
+// beyond that.
 constexpr uint64_t kFilterFromKeys = 512;
-constexpr size_t kDeltaFilterLines = 4096;
+constexpr size_t kSmallFilterLines = 512;
+constexpr size_t kLargeFilterLines = 4096;
 
 uint64_t BitsBelow(size_t bit) {
   return bit >= 64 ? ~uint64_t{0} : (uint64_t{1} << bit) - 1;
@@ -361,12 +363,17 @@ void Delta::Count(const Place& place, Rank added, Revision revision) {
 
 void Delta::AddToFilter(uint64_t hash) {
   const auto add = [this](uint64_t bits) {
-    filter_[FilterLine::NumberOf(bits, kDeltaFilterLines)].Add(bits);
+    filter_[FilterLine::NumberOf(bits, filter_.size())].Add(bits);
   };
-  if (!filter_.empty()) return add(hash);
   if (summary_.keys < kFilterFromKeys) return;
-  filter_.resize(kDeltaFilterLines);
+  const size_t lines = summary_.keys < kSmallFilterLines * FilterLine::kKeys
+                           ? kSmallFilterLines
+                           : kLargeFilterLines;
+  if (filter_.size() == lines) return add(hash);
+  filter_ = std::vector<FilterLine>(lines);
   for (const Leaf* leaf = last_leaf_; leaf != nullptr; leaf = leaf->previous) {
+    for (size_t i = 0; i < leaf->entries.size(); ++i)
+      PrefetchLines(leaf->entries[i] + 1, 1);
     for (size_t i = 0; i < leaf->entries.size(); ++i) {
       add(HashedKey(leaf->entries[i]->key()).hash);
     }
@@ -377,7 +384,7 @@ void Delta::AddToFilter(uint64_t hash) {
 
 bool Delta::MayHave(uint64_t hash) const {
   return filter_.empty() ||
-         filter_[FilterLine::NumberOf(hash, kDeltaFilterLines)].MayHave(hash);
+         filter_[FilterLine::NumberOf(hash, filter_.size())].MayHave(hash);
 }
 
 const Delta::Leaf* Delta::RecentLeaf(const void* node, size_t level,
@@ -454,7 +461,7 @@ Status Delta::KeyAt(uint64_t position, std::string* key) const {
 
 void Delta::WarmFilter(const HashedKey& key) const {
   if (filter_.empty()) return;
-  PrefetchLines(&filter_[FilterLine::NumberOf(key.hash, kDeltaFilterLines)], 1);
+  PrefetchLines(&filter_[FilterLine::NumberOf(key.hash, filter_.size())], 1);
 }
 
 // Descends for all keys together, so that their cache misses overlap.

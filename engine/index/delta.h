@@ -82,9 +82,9 @@ class Delta final : public Layer {
                          Recency since, bool reverse) const;
   void Read(const Leaf& leaf, size_t slot, KeyRecord* record) const;
 
-  Arena arena_;
+  Arena arena_{/*spares=*/nullptr};
   // Apart from the entries, so that a search touches few pages.
-  Arena node_arena_;
+  Arena node_arena_{/*spares=*/nullptr};
   uint64_t bytes_ = 0;
   Leaf* last_leaf_;
   void* root_;

@@ -14,6 +14,7 @@ namespace {
 
 // With the default piece a write is 2 MiB, the size of a large page.
 constexpr uint64_t kPiecesPerWrite = 4;
+constexpr size_t kSmallBufferBytes = 64 << 10;
 // More older changes end their block, so that a long history needs no memory.
 constexpr size_t kMaxWaitingChanges = 32;
 // A search on the disk reads a whole leaf. Up to about this size, that takes no
@@ -69,7 +70,14 @@ RunWriter::RunWriter(RunOutput output, uint64_t max_keys,
 
 char* RunWriter::Extend(size_t bytes) {
   pending_ += bytes;
-  if (pending_ > buffer_.size()) buffer_.resize(pending_ + 4096);
+  if (pending_ > buffer_.size()) {
+    // Growing by steps would touch three times the fresh memory.
+    if (output_.file != nullptr && pending_ > kSmallBufferBytes) {
+      buffer_.reserve(output_.piece_bytes * kPiecesPerWrite +
+                      kSmallBufferBytes);
+    }
+    buffer_.resize(pending_ + 4096);
+  }
   PrefetchLines(buffer_.data() + std::min(pending_ + 512, buffer_.size()), 192);
   return &buffer_[pending_ - bytes];
 }

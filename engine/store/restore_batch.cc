@@ -9,6 +9,8 @@
 namespace strata::engine {
 namespace {
 
+// A batch with more rows probably fills up.
+constexpr size_t kFewRows = 1024;
 // Groups up to this size are sorted by comparing whole keys.
 constexpr size_t kSmallGroup = 24;
 // So are keys that are still equal after this many heads.
@@ -75,6 +77,7 @@ Status RestoreBatch::Read(View::Iterator* iterator, size_t max_rows) {
       row.key = copies_.Copy(row.key);
       row.value = copies_.Copy(row.value);
     }
+    if (rows_.size() == kFewRows) rows_.reserve(std::min(max_rows, kUsualRows));
     rows_.push_back(row);
   }
   RETURN_IF_ERROR(iterator->status());

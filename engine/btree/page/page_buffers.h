@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <memory>
 #include <utility>
 #include <vector>
 
 #include "base/host/memory_reserve.h"
+#include "base/memory.h"
 #include "engine/btree/page/page.h"
 
 namespace strata::engine::btree {
@@ -20,10 +20,10 @@ class PageBuffers {
  public:
   // Valid until Reset(). The contents are unspecified.
   char* Take(size_t bytes) {
-    if (at_ == blocks_.size() || blocks_[at_].bytes - used_ < bytes) {
+    if (at_ == blocks_.size() || blocks_[at_].bytes() - used_ < bytes) {
       NextBlock(bytes);
     }
-    char* const data = blocks_[at_].data.get() + used_;
+    char* const data = blocks_[at_].data() + used_;
     used_ += bytes;
     ++takes_;
     all_used_ += bytes;
@@ -57,9 +57,9 @@ class PageBuffers {
   void Reset() {
     size_t kept = 0;
     for (size_t bytes = 0; kept < blocks_.size(); ++kept) {
-      bytes += blocks_[kept].bytes;
+      bytes += blocks_[kept].bytes();
       if (bytes > (kept <= at_ ? kMostKeptBytes : kLeastKeptBytes) ||
-          blocks_[kept].bytes > (kept == 0 ? kBlockBytes : kLargeBlockBytes))
+          blocks_[kept].bytes() > (kept == 0 ? kBlockBytes : kLargeBlockBytes))
         break;
     }
     blocks_.resize(kept);
@@ -67,10 +67,6 @@ class PageBuffers {
   }
 
  private:
-  struct Block {
-    std::unique_ptr<char[]> data;
-    size_t bytes;
-  };
   static constexpr size_t kBlockBytes = 1 << 20;
   // Large blocks allow writes that the kernel caches in huge pages. Those save
   // readers of large rows many page faults, but slow the writers of small ones.
@@ -87,13 +83,13 @@ class PageBuffers {
         used_ > takes_ * kLargeLeafBytes && HasMemoryFor(kLargeBlockBytes);
     used_ = takes_ = 0;
     const size_t size = std::max(bytes, large ? kLargeBlockBytes : kBlockBytes);
-    if (at_ < blocks_.size() && blocks_[at_].bytes >= size) return;
+    if (at_ < blocks_.size() && blocks_[at_].bytes() >= size) return;
     blocks_.insert(blocks_.begin() + static_cast<ptrdiff_t>(at_),
-                   {std::make_unique_for_overwrite<char[]>(size), size});
+                   MemoryBlock(size));
   }
 
   std::vector<std::vector<Item>> items_;
-  std::vector<Block> blocks_;
+  std::vector<MemoryBlock> blocks_;
   size_t at_ = 0;     // the block that is being filled
   size_t used_ = 0;   // bytes used in that block
   size_t takes_ = 0;  // that have used them
