@@ -28,7 +28,8 @@ def compile_module(folder: pathlib.Path, python: str, options: list[str]) -> Non
     package = folder / "python/strata"
     shutil.rmtree(package, ignore_errors=True)
     shutil.copytree(TOP / "library/python/strata", package, ignore=shutil.ignore_patterns("__pycache__"))
-    headers = [TOP / "include/strata" / name for name in ("c.h", "c_keep.h", "c_history.h", "c_repair.h", "c_undo.h")]
+    names = "c.h", "c_keep.h", "c_history.h", "c_many.h", "c_repair.h", "c_undo.h"
+    headers = [TOP / "include/strata" / name for name in names]
     run(python, TOP / "library/python/generate_ffi.py", *headers, package / "_ffi.py")
     jobs = os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL") or str(len(os.sched_getaffinity(0)))
     run("cmake", "--build", folder, "--parallel", jobs)

@@ -103,6 +103,18 @@ class PrefixedSource : public ViewSource {
       record = WithoutPrefix(prefix_.size(), *record);
     return found;
   }
+  StatusOr<FoundRecords> ReadKeys(
+      std::span<const std::string_view> keys) const override {
+    AddPrefix add(prefix_);
+    std::vector<std::string_view> stored(keys.begin(), keys.end());
+    for (std::string_view& key : stored) key = add(key);
+    StatusOr<FoundRecords> found = view_.GetMany(stored);
+    if (!found.ok()) return WithKeylessHint(found.status());
+    for (std::optional<Record>& record : *found) {
+      if (record) record = WithoutPrefix(prefix_.size(), *record);
+    }
+    return found;
+  }
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
     StatusOr<RangeResult> result = view_.Range(AddPrefix(prefix_)(request));
     if (result.ok()) return CutPrefix(prefix_.size(), *std::move(result));

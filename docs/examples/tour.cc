@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace {
 
@@ -24,6 +25,14 @@ Status PutAndGet(strata::Db* db) {
   if (now) std::cout << (*now)->value << "\n";  // awake
   STRATA_ASSIGN_OR_RETURN(auto before, db->Get("pet/cat", put.revision));
   if (before) std::cout << (*before)->value << "\n";  // asleep
+  return Status::Ok();
+}
+
+Status ReadMany(strata::Db* db) {
+  const std::vector<std::string_view> names = {"pet/cat", "pet/owl"};
+  STRATA_ASSIGN_OR_RETURN(strata::FoundRecords found, db->GetMany(names));
+  for (const auto& pet : found)  // awake, missing
+    std::cout << (pet ? (*pet)->value : "missing") << "\n";
   return Status::Ok();
 }
 
@@ -159,6 +168,7 @@ Status Run(const std::string& directory) {
   STRATA_ASSIGN_OR_RETURN(std::unique_ptr<strata::Db> db,
                           strata::Db::Open(directory));
   STRATA_RETURN_IF_ERROR(PutAndGet(db.get()));
+  STRATA_RETURN_IF_ERROR(ReadMany(db.get()));
   STRATA_RETURN_IF_ERROR(WriteSeveral(db.get()));
   STRATA_RETURN_IF_ERROR(Iterate(db.get()));
   STRATA_RETURN_IF_ERROR(ReadRange(db.get()));

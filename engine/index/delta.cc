@@ -426,6 +426,19 @@ StatusOr<bool> Delta::Find(const HashedKey& key, RecordBuffer* /*buffer*/,
   return place.found_;
 }
 
+Status Delta::FindMany(std::span<const HashedKey> keys,
+                       const Found& found) const {
+  std::array<std::string_view, kWarmKeys> likely;
+  size_t count = 0;
+  for (const HashedKey& key : keys) {
+    if (MayHave(key.hash)) likely[count++] = key.key;
+    if (count == kWarmKeys)
+      WarmPlaces({likely.data(), std::exchange(count, 0)});
+  }
+  WarmPlaces({likely.data(), count});
+  return Layer::FindMany(keys, found);
+}
+
 StatusOr<KeyState> Delta::OlderChange(uint64_t older_at,
                                       uint64_t number) const {
   ProbeRead();

@@ -55,6 +55,8 @@ class Delta final : public Layer {
   uint64_t bytes() const override { return bytes_; }
   StatusOr<bool> Find(const HashedKey& key, RecordBuffer* buffer,
                       KeyRecord* record) const override;
+  Status FindMany(std::span<const HashedKey> keys,
+                  const Found& found) const override;
   StatusOr<KeyState> OlderChange(uint64_t older_at,
                                  uint64_t number) const override;
   std::unique_ptr<LayerCursor> NewCursor(bool reverse) const override;

@@ -276,6 +276,41 @@ StatusOr<KeyIndex::Found> KeyIndex::FindOrGuess(std::string_view key,
   return Found::kNothing;
 }
 
+Status KeyIndex::FindMany(
+    std::span<const std::string_view> keys, Revision at,
+    const std::function<void(size_t, const KeyRecord&)>& found) const {
+  constexpr size_t kSettled = SIZE_MAX;
+  CHECK_LE(keys.size(), Layer::kFindKeys);
+  const LayerSpan layers = LayersUpTo(at);
+  // The keys that no layer has settled yet, and their numbers.
+  std::array<HashedKey, Layer::kFindKeys> open;
+  std::array<size_t, Layer::kFindKeys> numbers;
+  size_t count = 0;
+  for (; count < keys.size(); ++count) {
+    open[count] = HashedKey(keys[count]);
+    numbers[count] = count;
+    WarmFilters(layers, open[count]);
+  }
+  const auto settle = [&](size_t i, KeyRecord* record) -> Status {
+    if (record->newest.id.main > at) {
+      ASSIGN_OR_RETURN(const bool old_enough, record->Rewind(EndOf(at)));
+      if (!old_enough) return Status::Ok();
+    }
+    const size_t number = std::exchange(numbers[i], kSettled);
+    if (record->live()) found(number, *record);
+    return Status::Ok();
+  };
+  for (const auto& layer : layers | std::views::reverse) {
+    RETURN_IF_ERROR(layer->FindMany({open.data(), count}, std::cref(settle)));
+    for (size_t i = 0, end = std::exchange(count, 0); i < end; ++i) {
+      if (numbers[i] == kSettled) continue;
+      open[count] = open[i];
+      numbers[count++] = numbers[i];
+    }
+  }
+  return Status::Ok();
+}
+
 StatusOr<std::optional<KeyState>> KeyIndex::Get(std::string_view key,
                                                 Revision at) const {
   RecordBuffer buffer;

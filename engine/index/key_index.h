@@ -102,6 +102,11 @@ class KeyIndex {
   enum class Found { kNothing, kRecord, kGuess };
   StatusOr<Found> FindOrGuess(std::string_view key, Revision at,
                               RecordBuffer* buffer, KeyRecord* record) const;
+  // Find for at most Layer::kFindKeys keys. Calls `found` with the number and
+  // the record of each key that exists at `at`, in any order.
+  Status FindMany(
+      std::span<const std::string_view> keys, Revision at,
+      const std::function<void(size_t, const KeyRecord&)>& found) const;
   // Nothing if the key does not exist at `at`.
   StatusOr<std::optional<KeyState>> Get(std::string_view key,
                                         Revision at) const;

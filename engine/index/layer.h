@@ -108,6 +108,7 @@ class Layer {
     int64_t live = 0;  // LayerSummary::live of the smaller keys
   };
   static constexpr size_t kWarmKeys = 16;
+  static constexpr size_t kFindKeys = 32;
 
   virtual ~Layer() = default;
 
@@ -125,6 +126,19 @@ class Layer {
   // False if the layer has no such key.
   virtual StatusOr<bool> Find(const HashedKey& key, RecordBuffer* buffer,
                               KeyRecord* record) const = 0;
+  // Find for at most kFindKeys keys, whose waits for memory and for the disk
+  // overlap. `found` gets each key's number and a record that it may change.
+  using Found = std::function<Status(size_t, KeyRecord*)>;
+  virtual Status FindMany(std::span<const HashedKey> keys,
+                          const Found& found) const {
+    RecordBuffer buffer;
+    KeyRecord record;
+    for (size_t i = 0; i < keys.size(); ++i) {
+      ASSIGN_OR_RETURN(const bool has, Find(keys[i], &buffer, &record));
+      if (has) RETURN_IF_ERROR(found(i, &record));
+    }
+    return Status::Ok();
+  }
   // See KeyRecord::Change.
   virtual StatusOr<KeyState> OlderChange(uint64_t older_at,
                                          uint64_t number) const = 0;

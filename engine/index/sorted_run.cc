@@ -4,13 +4,11 @@
 #include <bit>
 #include <cstring>
 
-#include "base/crc32c_copy.h"
 #include "base/format.h"
 #include "base/memory.h"
 #include "base/posix/disk_reads.h"
-#include "engine/index/read_probe.h"
-#include "engine/index/run_block.h"
 #include "engine/index/shortcuts.h"
+#include "engine/index/sorted_run_parts.h"
 #include "engine/index/walk_ahead.h"
 
 namespace strata::engine {
@@ -18,11 +16,6 @@ namespace {
 
 using run_format::kChecksumBytes;
 using run_format::Node;
-constexpr size_t kLeafSlots = run_format::Leaf::kSlots;
-
-// The amounts to prefetch for one block, and ahead of a cursor.
-constexpr size_t kBlockWarmBytes = 256;
-constexpr size_t kCursorWarmBytes = 1024;
 
 // Levels of the directory with at most this many nodes are kept in memory.
 constexpr uint64_t kCachedNodes = 256;
@@ -30,9 +23,6 @@ constexpr uint64_t kCachedNodes = 256;
 // once it has been used this many times. By then, its page faults have taken
 // about half as long as reading the whole part takes.
 constexpr uint8_t kUsesBeforeLoad = 8;
-// Data longer than this is checksummed with CopyLongAndExtend, which is quicker
-// for each byte but slower to start.
-constexpr size_t kLongCopyBytes = 512;
 
 // The number of a node's separators that are at most `key`. Both leave out the
 // node's common prefix. Each separator has only the bytes in which it differs
@@ -86,129 +76,6 @@ template <typename Head, size_t kCapacity>
 }
 
 }  // namespace
-
-struct SortedRun::Leaf : run_format::Leaf {
-  uint64_t end;  // of its records
-  // The block that was read last; `next` is 0 before the first.
-  BlockReader block;
-  size_t first = 0;  // its first slot
-  size_t next = 0;   // the slot that block.Next() returns
-};
-
-struct SortedRun::Slot {
-  size_t number = 0;
-  bool equal = false;
-};
-
-class SortedRun::Cursor final : public LayerCursor {
- public:
-  Cursor(const SortedRun* run, bool reverse)
-      : run_(run),
-        reverse_(reverse),
-        ahead_(run->mapping_.get(), run->bytes_, reverse) {}
-
-  StatusOr<bool> Seek(std::string_view key) override {
-    if (std::exchange(walk_ended_, false)) ahead_.Restart();
-    if (run_->footer_.leaves == 0 || run_->summary_.last < since_.changed) {
-      return false;
-    }
-    const bool after = CompareKeys(key, run_->largest_) > 0;
-    if (after || key.empty() || CompareKeys(key, run_->smallest_) < 0) {
-      if (!key.empty() && after != reverse_) return false;
-      return MoveTo(reverse_ ? run_->footer_.leaves - 1 : 0);
-    }
-    Slot slot;
-    if (!run_->Search(key, reverse_ ? kBlockWarmBytes : kCursorWarmBytes,
-                      &leaf_, &slot, &buffer_, &record_)) {
-      return run_->damage();
-    }
-    uint64_t number = leaf_.number;
-    if (!Skip(&number)) return run_->damage();
-    if (number != leaf_.number) return MoveTo(number);
-    gap_ = slot.number;
-    if (gap_ > kLeafSlots / 2 || reverse_) WarmNextLeaf();
-    if (reverse_ || !slot.equal) return Next();
-    SetPosition(gap_++);
-    return true;
-  }
-
-  StatusOr<bool> Next() override {
-    if (gap_ == (reverse_ ? 0 : leaf_.size)) return MoveTo(next_leaf());
-    SetPosition(reverse_ ? gap_ - 1 : gap_);
-    if (!reverse_ && gap_ == leaf_.next) return NextInOrder();
-    if (!run_->ReadRecord(&leaf_, reverse_ ? --gap_ : gap_++, &buffer_,
-                          &record_)) {
-      return run_->damage();
-    }
-    if (leaf_.next == leaf_.first + 1)
-      WarmAfter(leaf_.begin + leaf_.offsets[leaf_.first]);
-    return true;
-  }
-
- private:
-  // ReadRecord for the slot after the last one read, as in most steps of a
-  // scan.
-  [[gnu::always_inline]] StatusOr<bool> NextInOrder() {
-    const uint16_t offset = leaf_.offsets[gap_];
-    if (gap_ == 0 || offset != leaf_.offsets[gap_ - 1]) {
-      if (!run_->ReadBlock(leaf_.begin + offset, &leaf_, &buffer_))
-        return run_->damage();
-      leaf_.first = gap_;
-      WarmAfter(leaf_.begin + offset);
-    }
-    if (!run_->NextRecord(&leaf_, &record_)) return run_->damage();
-    record_.live_before = (leaf_.live_before >> gap_ & 1) != 0;
-    record_.layer = run_;
-    leaf_.next = ++gap_;
-    return true;
-  }
-  void SetPosition(size_t slot) {
-    record_.position = static_cast<uint32_t>(first_position_ +
-                                             leaf_.number * kLeafSlots + slot);
-  }
-  uint64_t next_leaf() const {
-    return reverse_ ? uint64_t{leaf_.number} - 1 : uint64_t{leaf_.number} + 1;
-  }
-  // Called once for each block. A walk's first blocks have been prefetched by
-  // its search.
-  void WarmAfter(uint64_t offset) const {
-    const uint64_t ahead = reverse_
-                               ? offset - kCursorWarmBytes
-                               : offset + kCursorWarmBytes - kBlockWarmBytes;
-    if (ahead < run_->bytes())
-      PrefetchLines(&run_->bytes_[ahead], kBlockWarmBytes);
-  }
-  void WarmNextLeaf() const {
-    if (next_leaf() >= run_->footer_.leaves) return;
-    PrefetchLines(&run_->bytes_[run_->LeafOffset(next_leaf())], sizeof(Leaf));
-  }
-  // False for damage.
-  bool Skip(uint64_t* number) {
-    if (!skips()) return true;
-    const uint64_t from = *number;
-    if (!run_->FindRecentLeaf(since_, reverse_, number)) return false;
-    if (*number != from) ahead_.Restart();
-    return true;
-  }
-  // Moves to the first record of this leaf, or of a later one. No leaf is
-  // empty.
-  StatusOr<bool> MoveTo(uint64_t number) {
-    if (!Skip(&number)) return run_->damage();
-    if (number >= run_->footer_.leaves) return false;
-    if (!run_->ReadLeaf(number, &leaf_)) return run_->damage();
-    gap_ = reverse_ ? leaf_.size : 0;
-    ahead_.At(leaf_);
-    WarmNextLeaf();
-    return Next();
-  }
-
-  const SortedRun* const run_;
-  const bool reverse_;
-  WalkAhead ahead_;
-  size_t gap_ = 0;  // the cursor is between this slot and the one before it
-  Leaf leaf_;
-  RecordBuffer buffer_;
-};
 
 // --- opening ---
 
@@ -326,24 +193,6 @@ bool SortedRun::Fail(uint64_t offset) const {
   return false;
 }
 
-[[gnu::always_inline]] inline bool SortedRun::Copy(uint64_t offset,
-                                                   size_t bytes,
-                                                   void* to) const {
-  ProbeRead();
-  if (offset > bytes_.size() || bytes > bytes_.size() - offset)
-    return Fail(offset);
-  const char* const from = &bytes_[offset];
-  const uint32_t seed = run_format::Seed(id_, offset);
-  const char* const rest = from + kChecksumBytes;
-  char* const copy = static_cast<char*>(to) + kChecksumBytes;
-  bytes -= kChecksumBytes;
-  const uint32_t checksum =
-      bytes > kLongCopyBytes
-          ? crc32c::CopyLongAndExtend(seed, rest, bytes, copy)
-          : crc32c::CopyAndExtend(seed, rest, bytes, copy);
-  return checksum == LoadLittle32(from) || Fail(offset);
-}
-
 // Each part is loaded only once, so a store that is short of memory does not
 // read megabytes for every get.
 [[gnu::always_inline]] inline uint64_t SortedRun::Load(uint64_t offset) const {
@@ -402,27 +251,6 @@ bool SortedRun::ReadLeaf(uint64_t number, Leaf* leaf) const {
     const DirectoryLevel& level, uint64_t number, Node* node) const {
   const uint64_t offset = level.offset + number * sizeof(Node);
   return Copy(offset, sizeof(Node), node) && (node->IsValid() || Fail(offset));
-}
-
-[[gnu::always_inline]] inline bool SortedRun::NextRecord(
-    Leaf* leaf, KeyRecord* record) const {
-  return leaf->block.Next(record) || Fail(leaf->end);
-}
-
-[[gnu::always_inline]] inline bool SortedRun::ReadBlock(
-    uint64_t offset, Leaf* leaf, RecordBuffer* buffer) const {
-  if (offset + kChecksumBytes > leaf->end) return Fail(leaf->end);
-  std::string_view rest(&bytes_[offset + kChecksumBytes], &bytes_[leaf->end]);
-  uint64_t size = 0;
-  if (!ConsumeVarint64(&rest, &size) || size > rest.size()) return Fail(offset);
-  const size_t bytes = rest.data() + size - &bytes_[offset];
-  if (bytes > kBlockWarmBytes) {
-    PrefetchLines(&bytes_[offset], std::min(bytes, crc32c::kCopyAheadBytes));
-  }
-  char* const copy = buffer->Reserve(bytes + BlockReader::KeyRoom(size));
-  if (!Copy(offset, bytes, copy)) return false;
-  leaf->block.Open(copy + bytes - size, size, offset + bytes);
-  return true;
 }
 
 bool SortedRun::ReadRecord(Leaf* leaf, size_t slot, RecordBuffer* buffer,
@@ -620,24 +448,97 @@ bool SortedRun::Search(std::string_view key, size_t warm_bytes, Leaf* leaf,
   return true;
 }
 
-StatusOr<bool> SortedRun::Find(const HashedKey& key, RecordBuffer* buffer,
-                               KeyRecord* record) const {
+[[gnu::always_inline]] inline StatusOr<bool> SortedRun::MayHave(
+    const HashedKey& key) const {
   FilterLine line;
   if (!Copy(FilterOffset(key.hash), sizeof(line), &line)) return damage();
-  if (!line.MayHave(key.hash) || !Spans(key.key)) return false;
-  Leaf leaf;
-  if (!FindLeaf(key.key, &leaf)) return damage();
+  return line.MayHave(key.hash) && Spans(key.key);
+}
+
+[[gnu::always_inline]] inline size_t SortedRun::NextCandidate(
+    const HashedKey& key, const Leaf& leaf, size_t from) const {
   const auto [low, high] =
       EqualHeads(leaf.heads, leaf.size, leaf.HeadOf(key.key));
-  for (size_t slot = low; slot < high; ++slot) {
+  for (size_t slot = std::max(low, from); slot < high; ++slot) {
     if (leaf.fingerprints[slot] != static_cast<uint8_t>(key.hash)) continue;
     PrefetchLines(
         &bytes_[leaf.begin + leaf.offsets[slot]],
         kBlockWarmBytes + std::min(key.key.size(), kBlockWarmBytes) / 2);
-    if (!ReadRecord(&leaf, slot, buffer, record)) return damage();
+    return slot;
+  }
+  return leaf.size;
+}
+
+[[gnu::always_inline]] inline StatusOr<bool> SortedRun::FindInLeaf(
+    const HashedKey& key, Leaf* leaf, size_t slot, RecordBuffer* buffer,
+    KeyRecord* record) const {
+  for (; slot < leaf->size; slot = NextCandidate(key, *leaf, slot + 1)) {
+    if (!ReadRecord(leaf, slot, buffer, record)) return damage();
     if (CompareKeys(record->key, key.key) == 0) return true;
   }
   return false;
+}
+
+StatusOr<bool> SortedRun::Find(const HashedKey& key, RecordBuffer* buffer,
+                               KeyRecord* record) const {
+  ASSIGN_OR_RETURN(const bool likely, MayHave(key));
+  if (!likely) return false;
+  Leaf leaf;
+  if (!FindLeaf(key.key, &leaf)) return damage();
+  return FindInLeaf(key, &leaf, NextCandidate(key, leaf, 0), buffer, record);
+}
+
+// Each step is taken for all keys, and requests what their next step reads.
+Status SortedRun::FindMany(std::span<const HashedKey> keys,
+                           const Found& found) const {
+  struct Way {
+    const HashedKey* key;
+    uint64_t at;  // a node, then a leaf, and then a slot
+  };
+  std::array<Way, kFindKeys> all;
+  size_t count = 0;
+  bool from_disk = false;
+  for (const HashedKey& key : keys) {
+    ASSIGN_OR_RETURN(const bool likely, MayHave(key));
+    if (!likely) continue;
+    all[count++] = {&key, 0};
+    from_disk |= ThreadReadsFromDisk();
+  }
+  const std::span<Way> ways(all.data(), count);
+  for (size_t level = levels_.size(); level-- > 0;) {
+    for (Way& way : ways) {
+      if (!FindChild(way.key->key, level, &way.at)) return damage();
+      if (level == 0) {
+        PrefetchLines(&bytes_[Load(TableOffset(way.at))], 1);
+      } else if (const DirectoryLevel& below = levels_[level - 1];
+                 below.nodes.empty()) {
+        PrefetchLines(&bytes_[Load(below.offset + way.at * sizeof(Node))],
+                      sizeof(Node));
+      } else {
+        PrefetchLines(&below.nodes[way.at], sizeof(Node));
+      }
+    }
+  }
+  for (const Way& way : ways) {
+    if (from_disk) RequestLeaf(way.at, /*reads_now=*/false);
+    PrefetchLines(&bytes_[LeafOffset(way.at)], sizeof(run_format::Leaf) + 63);
+  }
+  std::array<Leaf, kFindKeys> leaves;
+  for (Leaf* leaf = leaves.data(); Way& way : ways) {
+    if (!ReadLeaf(way.at, leaf) ||
+        !(leaf->common <= way.key->key.size() || Fail(leaf->end))) {
+      return damage();
+    }
+    way.at = NextCandidate(*way.key, *leaf++, 0);
+  }
+  RecordBuffer buffer;
+  KeyRecord record;
+  for (Leaf* leaf = leaves.data(); const Way& way : ways) {
+    ASSIGN_OR_RETURN(const bool has,
+                     FindInLeaf(*way.key, leaf++, way.at, &buffer, &record));
+    if (has) RETURN_IF_ERROR(found(way.key - keys.data(), &record));
+  }
+  return Status::Ok();
 }
 
 StatusOr<bool> SortedRun::Guess(const HashedKey& key, KeyState* put) const {
@@ -649,10 +550,6 @@ StatusOr<bool> SortedRun::Guess(const HashedKey& key, KeyState* put) const {
   ShortcutLine line;
   if (!Copy(ShortcutOffset(key), sizeof(line), &line)) return damage();
   return line.Find(key.hash >> 32, summary_.first, put);
-}
-
-std::unique_ptr<LayerCursor> SortedRun::NewCursor(bool reverse) const {
-  return std::make_unique<Cursor>(this, reverse);
 }
 
 StatusOr<Layer::Rank> SortedRun::RankOf(std::string_view key) const {

@@ -41,6 +41,8 @@ class SortedRun final : public Layer {
   Status damage() const override;
   StatusOr<bool> Find(const HashedKey& key, RecordBuffer* buffer,
                       KeyRecord* record) const override;
+  Status FindMany(std::span<const HashedKey> keys,
+                  const Found& found) const override;
   StatusOr<KeyState> OlderChange(uint64_t older_at,
                                  uint64_t number) const override;
   std::unique_ptr<LayerCursor> NewCursor(bool reverse) const override;
@@ -69,6 +71,7 @@ class SortedRun final : public Layer {
   Status ReadFooter();
   bool CacheLevel(size_t nodes, DirectoryLevel* level) const;
   bool Spans(std::string_view key) const;
+  StatusOr<bool> MayHave(const HashedKey& key) const;
   // Counts a use of the sections after the leaves, and returns `offset`
   // unchanged. Every search needs those sections, and they are a small share of
   // the file, so a large part of them is prefetched once it has been used a few
@@ -107,6 +110,13 @@ class SortedRun final : public Layer {
   // The last leaf whose first key is <= `key`. REQUIRES: Spans(key)
   bool FindLeaf(std::string_view key, uint64_t* number) const;
   bool FindLeaf(std::string_view key, Leaf* leaf) const;
+  // The first slot from `from` on whose head and fingerprint are the key's, or
+  // the leaf's size. Prefetches its record.
+  size_t NextCandidate(const HashedKey& key, const Leaf& leaf,
+                       size_t from) const;
+  // Reads that slot and the later candidates, until one has the key.
+  StatusOr<bool> FindInLeaf(const HashedKey& key, Leaf* leaf, size_t slot,
+                            RecordBuffer* buffer, KeyRecord* record) const;
   // Also finds the first slot with a key >= `key`. If they are equal, `record`
   // is that slot's. Prefetches `warm_bytes` from there. REQUIRES: Spans(key)
   bool Search(std::string_view key, size_t warm_bytes, Leaf* leaf, Slot* slot,

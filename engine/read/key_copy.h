@@ -1,6 +1,8 @@
 #pragma once
 
+#include <functional>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "base/status.h"
@@ -16,5 +18,13 @@ StatusOr<KeyCopy> ReadKeyCopy(const Keyspace& keyspace, std::string_view key,
                               Revision revision,
                               std::optional<Revision> compacted = {},
                               std::optional<Revision> current = {});
+
+// The same for many keys, in less time. Calls `found` with the number and the
+// copy of each key that exists, in any order and perhaps twice. Copies may
+// share their memory, and no zero byte follows a value. REQUIRES: `revision` is
+// held against compaction
+Status ReadKeyCopies(const Keyspace& keyspace,
+                     std::span<const std::string_view> keys, Revision revision,
+                     const std::function<void(size_t, KeyCopy)>& found);
 
 }  // namespace strata::engine

@@ -8,7 +8,8 @@
 // and the cluster client. docs/c.md is the manual. Each call has the semantics
 // of its counterpart in <strata/db.h> or <strata/member.h>. Kept history is in
 // <strata/c_keep.h>, selections of changes in <strata/c_history.h>, undo in
-// <strata/c_undo.h>, and repair in <strata/c_repair.h>.
+// <strata/c_undo.h>, repair in <strata/c_repair.h>, and reads of many keys in
+// <strata/c_many.h>.
 //
 // Errors. A function returns NULL on success and an error otherwise. After an
 // error its outputs are NULL or 0. A NULL, freed or mistyped handle is

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -151,6 +152,10 @@ class Db {
   // version that History lists can be read even if its revision is compacted.
   virtual StatusOr<std::optional<Record>> Get(std::string_view key,
                                               Revision revision = Revision());
+  // Reads many keys at one revision, as a view does. Their waits for memory,
+  // the disk or the network overlap, so it is quicker than a Get for each.
+  StatusOr<FoundRecords> GetMany(std::span<const std::string_view> keys,
+                                 Revision revision = Revision()) const;
   // Reads a range into memory. For a large range, use an iterator.
   virtual StatusOr<RangeResult> Range(const RangeRequest& request) const = 0;
 

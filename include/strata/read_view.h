@@ -37,6 +37,7 @@ class ReadView {
   // Like the calls of Db. A revision in the request or the options must be 0 or
   // revision(); any other is InvalidArgument.
   StatusOr<std::optional<Record>> Get(std::string_view key) const;
+  StatusOr<FoundRecords> GetMany(std::span<const std::string_view> keys) const;
   StatusOr<RangeResult> Range(const RangeRequest& request) const;
   Iterator NewIterator(const IteratorOptions& options = {}) const;
   // Returns the deadline of each key; nullopt if it has none or does not exist.

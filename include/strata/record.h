@@ -32,6 +32,11 @@ class Record {
   std::shared_ptr<const void> bytes_;
 };
 
+// The result of GetMany: for each key, in the same order, its record or
+// nullopt. A record may keep the memory of up to 255 others; Record::Copy does
+// not.
+using FoundRecords = std::vector<std::optional<Record>>;
+
 // A record, and when its key expires (PutRequest::ttl).
 struct RecordWithDeadline {
   Record record;

@@ -72,6 +72,9 @@ class ViewSource {
   }
   // `key` is not empty. The default calls Range.
   virtual StatusOr<std::optional<Record>> ReadKey(std::string_view key) const;
+  // No key is empty. The default calls ReadKey for each.
+  virtual StatusOr<FoundRecords> ReadKeys(
+      std::span<const std::string_view> keys) const;
 };
 
 // Supplies the changes of one ChangeIterator. Used by one thread at a time.

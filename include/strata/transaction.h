@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -66,6 +67,9 @@ class Transaction {
 
   // A record that this attempt has put has no revisions and no version yet.
   virtual StatusOr<std::optional<Record>> Get(std::string_view key) = 0;
+  // Like a Get for each key; see Db::GetMany.
+  virtual StatusOr<FoundRecords> GetMany(
+      std::span<const std::string_view> keys);
   // In key order.
   virtual StatusOr<std::vector<Record>> Range(
       const TransactionRange& request) = 0;

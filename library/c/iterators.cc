@@ -18,6 +18,7 @@
 #include "library/c/times.h"
 #include "library/c/transactions.h"
 #include "strata/c_history.h"
+#include "strata/c_many.h"
 
 namespace strata::c {
 namespace {
@@ -331,16 +332,21 @@ const strata_error* strata_view_get(strata_view* view, strata_bytes key,
   });
 }
 
+const strata_error* strata_view_get_many(strata_view* view,
+                                         const strata_bytes* keys, size_t count,
+                                         const strata_result** result) {
+  return With<View>(view, result, [&](const ViewPtr& found) -> ResultOr {
+    ASSIGN_OR_RETURN(const auto names, ToKeyViews(keys, count));
+    return PublishRecords(found->view.GetMany(names));
+  });
+}
+
 const strata_error* strata_view_get_deadlines(strata_view* view,
                                               const strata_bytes* keys,
                                               size_t count, int64_t* times_us) {
   return With<View>(view, [&](const ViewPtr& found) -> Status {
-    if (count > 0 && (keys == nullptr || times_us == nullptr))
-      return NullError("keys or times_us");
-    std::vector<std::string_view> names(count);
-    for (size_t i = 0; i < count; ++i) {
-      ASSIGN_OR_RETURN(names[i], ToView(keys[i], "key"));
-    }
+    if (count > 0 && times_us == nullptr) return NullError("times_us");
+    ASSIGN_OR_RETURN(const auto names, ToKeyViews(keys, count));
     ASSIGN_OR_RETURN(const auto deadlines, found->view.GetDeadlines(names));
     std::ranges::transform(deadlines, times_us, ToMicroseconds);
     return Status::Ok();

@@ -10,6 +10,7 @@
 #include "library/c/results.h"
 #include "library/c/store.h"
 #include "library/c/times.h"
+#include "strata/c_many.h"
 #include "strata/c_undo.h"
 
 namespace strata::c {
@@ -170,6 +171,15 @@ const strata_error* strata_get(strata_db* db, strata_bytes key,
   return With<Store>(db, result, [&](const StorePtr& store) -> ResultOr {
     ASSIGN_OR_RETURN(const std::string_view name, ToView(key, "key"));
     return PublishRecord(store->db()->Get(name, Revision(revision)));
+  });
+}
+
+const strata_error* strata_get_many(strata_db* db, const strata_bytes* keys,
+                                    size_t count, int64_t revision,
+                                    const strata_result** result) {
+  return With<Store>(db, result, [&](const StorePtr& store) -> ResultOr {
+    ASSIGN_OR_RETURN(const auto names, ToKeyViews(keys, count));
+    return PublishRecords(store->db()->GetMany(names, Revision(revision)));
   });
 }
 

@@ -70,6 +70,16 @@ StatusOr<std::string_view> ToView(strata_bytes bytes, std::string_view name) {
   return std::string_view(bytes.data, bytes.size);
 }
 
+StatusOr<std::vector<std::string_view>> ToKeyViews(const strata_bytes* keys,
+                                                   size_t count) {
+  if (count > 0 && keys == nullptr) return NullError("keys");
+  std::vector<std::string_view> views(count);
+  for (size_t i = 0; i < count; ++i) {
+    ASSIGN_OR_RETURN(views[i], ToView(keys[i], "key"));
+  }
+  return views;
+}
+
 StatusOr<std::vector<std::string>> ToStrings(const strata_bytes* list,
                                              size_t count, size_t max,
                                              const char* name) {

@@ -19,6 +19,8 @@ namespace strata::c {
 
 // `name` is the argument's, for the error.
 StatusOr<std::string_view> ToView(strata_bytes bytes, std::string_view name);
+StatusOr<std::vector<std::string_view>> ToKeyViews(const strata_bytes* keys,
+                                                   size_t count);
 // Copies a list that the library limits to `max` entries. It copies one more
 // than that at most, which is enough for the library to refuse the list.
 StatusOr<std::vector<std::string>> ToStrings(const strata_bytes* list,

@@ -72,6 +72,16 @@ Status Result::Set(const TxnResult& txn) {
   return Status::Ok();
 }
 
+void Result::Set(FoundRecords found) {
+  records_.reserve(found.size());
+  owners_.reserve(found.size());
+  for (std::optional<Record>& record : found) {
+    records_.push_back(ToRecord(record ? **record : KeyValue()));
+    records_.back().deleted = !record.has_value();
+    if (record) owners_.push_back(*std::move(record));
+  }
+}
+
 Status Result::AddAll(const RangeResult& range) {
   ASSIGN_OR_RETURN(owners_, Decode(range));
   records_.reserve(owners_.size());
@@ -145,6 +155,13 @@ ResultOr PublishRecord(const StatusOr<std::optional<Record>>& record) {
   RETURN_IF_ERROR(record.status());
   const auto result = std::make_shared<Result>();
   if (record->has_value()) result->Add(**record);
+  return Publish(result);
+}
+
+ResultOr PublishRecords(StatusOr<FoundRecords> found) {
+  RETURN_IF_ERROR(found.status());
+  const auto result = std::make_shared<Result>();
+  result->Set(*std::move(found));
   return Publish(result);
 }
 

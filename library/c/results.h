@@ -22,6 +22,7 @@ class Result : public Object {
   Status Set(const PutResult& put);
   Status Set(const DeleteRangeResult& deleted);
   Status Set(const TxnResult& txn);
+  void Set(FoundRecords found);
 
   // Copies the bytes. The first call allocates for `expected` such records.
   void AddCopy(const KeyValue& kv, size_t expected);
@@ -69,6 +70,7 @@ inline const strata_result* Publish(const std::shared_ptr<Result>& result) {
   return Publish(result->Finish(), result);
 }
 ResultOr PublishRecord(const StatusOr<std::optional<Record>>& record);
+ResultOr PublishRecords(StatusOr<FoundRecords> found);
 
 // Lends the record to the C program, if there is one.
 Status VisitRecord(const StatusOr<std::optional<Record>>& record,

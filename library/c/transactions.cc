@@ -15,6 +15,7 @@
 #include "library/c/results.h"
 #include "library/c/store.h"
 #include "library/c/undo.h"
+#include "strata/c_many.h"
 #include "strata/keys.h"
 #include "strata/transaction.h"
 
@@ -127,6 +128,19 @@ const strata_error* strata_transaction_execute(strata_transaction* txn,
   return WithTransaction(txn, [&](Transaction* found) {
     if (op == nullptr) return NullError("op");
     return ExecuteInTransaction(found, *op, result);
+  });
+}
+
+const strata_error* strata_transaction_get_many(strata_transaction* txn,
+                                                const strata_bytes* keys,
+                                                size_t count,
+                                                const strata_result** result) {
+  if (result != nullptr) *result = nullptr;
+  return WithTransaction(txn, [&](Transaction* found) -> Status {
+    if (result == nullptr) return NullError("the output argument");
+    ASSIGN_OR_RETURN(const auto names, ToKeyViews(keys, count));
+    ASSIGN_OR_RETURN(*result, PublishRecords(found->GetMany(names)));
+    return Status::Ok();
   });
 }
 

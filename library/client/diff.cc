@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "engine/key_bounds.h"
@@ -11,6 +13,7 @@
 #include "library/client/keep.h"
 #include "library/db/diff.h"
 #include "library/db/keep.h"
+#include "library/db/reads.h"
 #include "rpc/api/diff_call.h"
 #include "rpc/channel/codec.h"
 #include "strata/sources.h"
@@ -71,12 +74,57 @@ class CalledView : public ViewSource {
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
     return ReadPastRange(call_, request, serializable_);
   }
+  // A Txn may have too many reads or bytes for the server, and cannot read kept
+  // history. So after an error it is halved, down to a single Range.
+  StatusOr<FoundRecords> ReadKeys(
+      std::span<const std::string_view> keys) const override {
+    FoundRecords found;
+    for (size_t most = kReadsPerTxn; found.size() < keys.size();) {
+      const auto rest = keys.subspan(found.size());
+      most = std::min(most, rest.size());
+      if (most == 1) {
+        ASSIGN_OR_RETURN(found.emplace_back(), ReadKey(rest.front()));
+        continue;
+      }
+      const Status read = AppendByTxn(rest.first(most), &found);
+      if (read.code() == Code::kDeadlineExceeded ||
+          read.code() == Code::kCanceled)
+        return read;
+      if (!read.ok()) most /= 2;
+    }
+    return found;
+  }
   StatusOr<Deadlines> ReadDeadlines(
       std::span<const std::string_view> keys) const override {
     return client::ReadDeadlines(call_, keys, revision_, serializable_);
   }
 
  private:
+  static constexpr size_t kReadsPerTxn = 128;  // a server's default limit
+
+  Status AppendByTxn(std::span<const std::string_view> keys,
+                     FoundRecords* found) const {
+    TxnRequest txn;
+    for (const std::string_view key : keys) {
+      txn.success.emplace_back(
+          RangeRequest{.range = {.key = key}, .revision = revision_});
+    }
+    ASSIGN_OR_RETURN(std::string answer,
+                     call_("/etcdserverpb.KV/Txn", Encode(txn, serializable_)));
+    ASSIGN_OR_RETURN(TxnResult result, DecodeTxn(std::move(answer)));
+    FoundRecords records;
+    for (OpResult& response : result.responses) {
+      if (auto* const range = std::get_if<RangeResult>(&response)) {
+        ASSIGN_OR_RETURN(records.emplace_back(),
+                         api::FirstRecord(std::move(*range)));
+      }
+    }
+    if (records.size() != keys.size())
+      return InternalError("the response of a Txn does not match its reads");
+    found->append_range(std::views::as_rvalue(records));
+    return Status::Ok();
+  }
+
   const ReadCall call_;
   const bool serializable_;
   const Revision revision_;

@@ -9,6 +9,7 @@
 #include "base/shortage.h"
 #include "engine/key_bounds.h"
 #include "engine/key_value.h"
+#include "library/db/changes.h"
 #include "library/db/timed_view.h"
 #include "strata/sources.h"
 
@@ -102,6 +103,13 @@ StatusOr<std::vector<WatchedChange>> OrOldestVersion(
 
 namespace {
 
+Status CheckNoneEmpty(std::span<const std::string_view> keys) {
+  for (const std::string_view key : keys) {
+    if (key.empty()) return EtcdError(Reason::kEmptyKey);
+  }
+  return Status::Ok();
+}
+
 // Reads a Db at a fixed revision, without holding that revision.
 class UnpinnedView : public ViewSource {
  public:
@@ -162,6 +170,17 @@ StatusOr<ReadView> Db::NewView(Revision revision) const {
       api::WeakDb{this, lifetime_.token}, revision));
 }
 
+StatusOr<FoundRecords> Db::GetMany(std::span<const std::string_view> keys,
+                                   Revision revision) const try {
+  const auto read = [&]() -> StatusOr<FoundRecords> {
+    ASSIGN_OR_RETURN(const ReadView view, NewView(revision));
+    return view.GetMany(keys);
+  };
+  return revision > Revision() ? read() : api::RetryIfOvertaken(read);
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError();
+}
+
 Iterator Db::NewIterator(const IteratorOptions& options) const try {
   const StatusOr<ReadView> view = options.skip_gaps
                                       ? NewPartialView(options.revision)
@@ -204,6 +223,15 @@ StatusOr<std::optional<Record>> ViewSource::ReadKey(
       Range({.range = {.key = key}, .revision = revision()}));
 }
 
+StatusOr<FoundRecords> ViewSource::ReadKeys(
+    std::span<const std::string_view> keys) const {
+  FoundRecords found;
+  for (const std::string_view key : keys) {
+    ASSIGN_OR_RETURN(found.emplace_back(), ReadKey(key));
+  }
+  return found;
+}
+
 Revision ReadView::revision() const {
   return source_ != nullptr ? source_->revision() : Revision();
 }
@@ -226,6 +254,15 @@ StatusOr<std::optional<Record>> ReadView::Get(std::string_view key) const try {
   return OutOfMemoryError();
 }
 
+StatusOr<FoundRecords> ReadView::GetMany(
+    std::span<const std::string_view> keys) const try {
+  RETURN_IF_ERROR(CheckRevision(Revision()));
+  RETURN_IF_ERROR(CheckNoneEmpty(keys));
+  return source_->ReadKeys(keys);
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError();
+}
+
 StatusOr<RangeResult> ReadView::Range(const RangeRequest& request) const try {
   RETURN_IF_ERROR(CheckRevision(request.revision));
   RangeRequest fixed = request;
@@ -240,9 +277,7 @@ StatusOr<RangeResult> ReadView::Range(const RangeRequest& request) const try {
 StatusOr<ViewSource::Deadlines> ReadView::GetDeadlines(
     std::span<const std::string_view> keys) const try {
   RETURN_IF_ERROR(CheckRevision(Revision()));
-  for (const std::string_view key : keys) {
-    if (key.empty()) return EtcdError(Reason::kEmptyKey);
-  }
+  RETURN_IF_ERROR(CheckNoneEmpty(keys));
   ASSIGN_OR_RETURN(auto deadlines, source_->ReadDeadlines(keys));
   deadlines.resize(keys.size());
   return deadlines;

@@ -29,6 +29,15 @@ class TimedView final : public ViewSource {
     if (!deadlines.empty() && HasPassed(deadlines[0])) record.reset();
     return record;
   }
+  StatusOr<FoundRecords> ReadKeys(
+      std::span<const std::string_view> keys) const override {
+    ASSIGN_OR_RETURN(FoundRecords found, view_->ReadKeys(keys));
+    ASSIGN_OR_RETURN(const Deadlines deadlines, view_->ReadDeadlines(keys));
+    for (size_t i = 0; i < deadlines.size(); ++i) {
+      if (HasPassed(deadlines[i])) found[i].reset();
+    }
+    return found;
+  }
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
   std::unique_ptr<PageReader> NewPageReader(bool keys_only) const override;
   StatusOr<Deadlines> ReadDeadlines(

@@ -56,6 +56,12 @@ class IntactView final : public ViewSource {
     RETURN_IF_ERROR(CheckIntact(store_));
     return record;
   }
+  StatusOr<FoundRecords> ReadKeys(
+      std::span<const std::string_view> keys) const override {
+    StatusOr<FoundRecords> found = view_->ReadKeys(keys);
+    RETURN_IF_ERROR(CheckIntact(store_));
+    return found;
+  }
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
     StatusOr<RangeResult> result = view_->Range(request);
     RETURN_IF_ERROR(CheckIntact(store_));

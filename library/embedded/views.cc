@@ -12,6 +12,7 @@
 #include "engine/errors.h"
 #include "engine/history/read/past_range.h"
 #include "engine/history/read/past_reader.h"
+#include "engine/read/key_copy.h"
 #include "engine/read/range_cursor.h"
 #include "library/embedded/own_result.h"
 #include "library/embedded/store_reads.h"
@@ -207,6 +208,21 @@ StatusOr<std::optional<Record>> LocalView::ReadKey(std::string_view key) const {
   const CallGate::Call call(hold_.calls());
   if (call.refused()) return StoreClosedError();
   return ReadRecord(*reader_, key, revision_);
+}
+
+StatusOr<FoundRecords> LocalView::ReadKeys(
+    std::span<const std::string_view> keys) const {
+  if (is_kept_) return ViewSource::ReadKeys(keys);
+  hold_.Touch();
+  const CallGate::Call call(hold_.calls());
+  if (call.refused()) return StoreClosedError();
+  reader_->CountRanges(keys.size());
+  FoundRecords found(keys.size());
+  RETURN_IF_ERROR(engine::ReadKeyCopies(
+      *keyspace_, keys, revision_, [&found](size_t i, engine::KeyCopy copy) {
+        found[i].emplace(copy.kv, std::move(copy.bytes));
+      }));
+  return found;
 }
 
 StatusOr<RangeResult> LocalView::Range(const RangeRequest& request) const {

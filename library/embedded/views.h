@@ -91,6 +91,8 @@ class LocalView : public ViewSource {
 
   Revision revision() const override { return revision_; }
   StatusOr<std::optional<Record>> ReadKey(std::string_view key) const override;
+  StatusOr<FoundRecords> ReadKeys(
+      std::span<const std::string_view> keys) const override;
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
   std::unique_ptr<PageReader> NewPageReader(bool keys_only) const override;
   StatusOr<Deadlines> ReadDeadlines(

@@ -50,6 +50,11 @@ class GuardedView final : public ViewSource {
     return RunCall(domain_.get(), CallKind::kGet,
                    [&] { return source().ReadKey(key); });
   }
+  StatusOr<FoundRecords> ReadKeys(
+      std::span<const std::string_view> keys) const override {
+    return RunCall(domain_.get(), CallKind::kGet,
+                   [&] { return source().ReadKeys(keys); });
+  }
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
     return RunCall(domain_.get(), CallKind::kGet,
                    [&] { return source().Range(request); });

@@ -164,6 +164,30 @@ StatusOr<std::optional<Record>> Attempt::Get(std::string_view key) {
   return record;
 }
 
+StatusOr<FoundRecords> Attempt::GetMany(
+    std::span<const std::string_view> keys) {
+  FoundRecords found(keys.size());
+  std::vector<std::string_view> stored;
+  std::vector<size_t> numbers;  // of those
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (Overwritten(keys[i]) || ReadPreviewed(keys[i]) != nullptr) {
+      ASSIGN_OR_RETURN(found[i], Get(keys[i]));
+    } else {
+      stored.push_back(keys[i]);
+      numbers.push_back(i);
+    }
+  }
+  if (stored.empty()) return found;
+  RETURN_IF_ERROR(OpenView());
+  StatusOr<FoundRecords> read = view_->GetMany(stored);
+  RETURN_IF_ERROR(NoteOutdated(read.status()));
+  for (size_t i = 0; std::optional<Record>& record : *read) {
+    AddRead(stored[i], record ? (*record)->mod_revision : Revision());
+    found[numbers[i++]] = std::move(record);
+  }
+  return found;
+}
+
 StatusOr<std::vector<Record>> Attempt::ReadStored(KeyBounds bounds,
                                                   int64_t limit, bool reverse) {
   std::vector<Record> found;

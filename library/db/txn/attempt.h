@@ -60,6 +60,7 @@ class Attempt {
   Attempt& operator=(const Attempt&) = delete;
 
   StatusOr<std::optional<Record>> Get(std::string_view key);
+  StatusOr<FoundRecords> GetMany(std::span<const std::string_view> keys);
   StatusOr<std::vector<Record>> Range(const TransactionRange& request);
   Iterator NewIterator(const IteratorOptions& options);
   Status Put(const PutRequest& request);

@@ -83,6 +83,10 @@ class RetryingTransaction final : public Transaction {
   StatusOr<std::optional<Record>> Get(std::string_view key) override {
     return WhileOpen([&] { return attempt_->Get(key); });
   }
+  StatusOr<FoundRecords> GetMany(
+      std::span<const std::string_view> keys) override {
+    return WhileOpen([&] { return attempt_->GetMany(keys); });
+  }
   StatusOr<std::vector<Record>> Range(
       const TransactionRange& request) override {
     return WhileOpen([&] { return attempt_->Range(request); });
@@ -381,6 +385,15 @@ StatusOr<std::unique_ptr<Transaction>> Transaction::Begin(
   return txn;
 } catch (const std::bad_alloc&) {
   return OutOfMemoryError(Code::kUnavailable);
+}
+
+StatusOr<FoundRecords> Transaction::GetMany(
+    std::span<const std::string_view> keys) {
+  FoundRecords found;
+  for (const std::string_view key : keys) {
+    ASSIGN_OR_RETURN(found.emplace_back(), Get(key));
+  }
+  return found;
 }
 
 // NOLINTNEXTLINE(google-default-arguments): as in Db

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstdint>
+#include <cstring>
 
 #include "library/python/core/arguments.h"
 #include "library/python/core/handle.h"
@@ -12,7 +13,8 @@
 namespace strata::python {
 namespace {
 
-// records(address, count): converts an array of strata_record.
+// records(address, count): converts an array of strata_record. That of a key
+// which strata_get_many has not found becomes None.
 PyObject* ConvertRecords(PyObject* self, PyObject* args) {
   uint64_t address = 0;
   Py_ssize_t count = 0;
@@ -20,10 +22,33 @@ PyObject* ConvertRecords(PyObject* self, PyObject* args) {
   const auto* const records = reinterpret_cast<const strata_record*>(address);
   Ref list(PyList_New(0));
   for (Py_ssize_t i = 0; list && i < count; ++i) {
-    const Ref record(NewRecord(StateOf(self), records[i]));
+    const Ref record(records[i].deleted != 0 && records[i].key.size == 0
+                         ? Py_NewRef(Py_None)
+                         : NewRecord(StateOf(self), records[i]));
     if (!record || PyList_Append(list.get(), record.get()) != 0) return nullptr;
   }
   return list.release();
+}
+
+// keys(items): returns the items as bytes, and a bytes object with a
+// strata_bytes for each. The latter points into the former.
+PyObject* ConvertKeys(PyObject* self, PyObject* items) {
+  const Ref given(PySequence_Tuple(items));
+  if (!given) return nullptr;
+  const Py_ssize_t count = PyTuple_Size(given.get());
+  const Ref keys(PyTuple_New(count));
+  const Ref array(PyBytes_FromStringAndSize(
+      nullptr, count * Py_ssize_t{sizeof(strata_bytes)}));
+  if (!keys || !array) return nullptr;
+  char* at = PyBytes_AsString(array.get());
+  for (Py_ssize_t i = 0; i < count; ++i, at += sizeof(strata_bytes)) {
+    Ref key = ToBytes(StateOf(self), PyTuple_GetItem(given.get(), i), "key");
+    if (!key) return nullptr;
+    const strata_bytes bytes = Borrow(key.get());
+    std::memcpy(at, &bytes, sizeof bytes);
+    PyTuple_SetItem(keys.get(), i, key.release());
+  }
+  return PyTuple_Pack(2, keys.get(), array.get());
 }
 
 // load(loader, pairs): strata_loader_put for each pair. No other thread may
@@ -183,6 +208,7 @@ void FreeModule(void* self) {
 
 PyMethodDef module_functions[] = {
     {"records", ConvertRecords, METH_VARARGS, nullptr},
+    {"keys", ConvertKeys, METH_O, nullptr},
     {"load", LoadPairs, METH_VARARGS, nullptr},
     {"stepwise_iterator", WrapStepwise, METH_VARARGS, nullptr},
     {"set_logger", SetLogger, METH_VARARGS, nullptr},

@@ -122,6 +122,7 @@ class View(_Reader):
         self.revision = blocking.revision
 
     get = _coroutine(_view.View.get, _READ)
+    get_many = _coroutine(_view.View.get_many, _READ)
     gaps = _coroutine(_view.View.gaps, _READ)
 
 
@@ -195,6 +196,7 @@ class Db(_Reader):
         return self._poller
 
     get = _coroutine(_db.Db.get, _READ)
+    get_many = _coroutine(_db.Db.get_many, _READ)
     get_with_deadline = _coroutine(_db.Db.get_with_deadline, _READ)
     deadlines = _coroutine(_db.Db.deadlines, _READ)
     revision_at = _coroutine(_db.Db.revision_at, _READ)

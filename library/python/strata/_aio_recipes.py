@@ -3,7 +3,7 @@ import asyncio
 import contextlib
 import functools
 import inspect
-from collections.abc import AsyncGenerator, Awaitable, Callable
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, SupportsIndex, TypeVar, cast
 
@@ -11,7 +11,7 @@ from . import _attempts, _lock, _transaction, errors
 from ._aio_streams import Iterator, StepwiseIterator
 from ._aio_workers import Job
 from ._blocking import T
-from ._native import Bytes, Self, check, lib, to_bytes
+from ._native import Bytes, Self, check, lib, refuse_string, to_bytes
 from ._operations import Compare
 from ._results import Record
 from ._times import Moment
@@ -71,6 +71,11 @@ class Transaction:
 
     async def get(self, key: Bytes) -> Record | None:
         return await self._threads.reads.run(functools.partial(self._blocking.get, to_bytes(key, "key")))
+
+    async def get_many(self, keys: Iterable[Bytes]) -> list[Record | None]:
+        refuse_string(keys, "keys")
+        frozen = [to_bytes(key, "key") for key in keys]
+        return await self._threads.reads.run(functools.partial(self._blocking.get_many, frozen))
 
     async def contains(self, key: Bytes) -> bool:
         return await self.get(key) is not None

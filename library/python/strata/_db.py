@@ -22,7 +22,7 @@ from ._mapping import Codec, Mapping
 from ._native import (Bytes, Path, Timeout, c_bytes, c_string, check, ffi, from_c_error, integer, lib, owned,
                       to_bytes, to_int, to_milliseconds)
 from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
-from ._responses import has_changed, to_changes, to_record_with_deadline
+from ._responses import has_changed, many_records, to_changes, to_record_with_deadline
 from ._results import ArchiveStatus, Change, DeleteResult, Record, RecordWithDeadline, Response, Stats, TxnResult
 from ._times import Moment, from_microseconds, is_moment, past_microseconds, span_begin, to_microseconds, to_span
 from ._transaction import ATTEMPTS, Transaction, exclusively, put_edited, refuse_coroutine, transact, update_attempts
@@ -80,6 +80,10 @@ class Db(_core.Db, Reader):
             return self._execute(operation)
         with self.view(revision) as view:
             return view._execute(operation)
+
+    def get_many(self, keys: Iterable[Bytes], *, revision: int = 0) -> list[Record | None]:
+        """Returns the record of each key, or None, all at one revision. It is quicker than a get() for each."""
+        return many_records(self._run, lib.strata_get_many, self._handle, keys, to_int(revision, "revision"))
 
     def get_with_deadline(self, key: Bytes, *, revision: int = 0) -> RecordWithDeadline | None:
         """Like get(), and also returns when the record expires."""

@@ -137,10 +137,15 @@ def c_bytes(value: Bytes, name: str) -> tuple[Any, int]:
     return ffi.from_buffer(data), len(data)
 
 
-def c_bytes_list(values: Iterable[Bytes] | None, name: str) -> list[tuple[Any, int]]:
-    """Several strata_bytes. A single string is refused, because it would be read as a list of its characters."""
+def refuse_string(values: object, name: str) -> None:
+    """In place of a list, a single string would be read as its characters."""
     if isinstance(values, (str, bytes, bytearray, memoryview)):
         raise TypeError(f"{name} must be a list of bytes, not {type(values).__name__}")
+
+
+def c_bytes_list(values: Iterable[Bytes] | None, name: str) -> list[tuple[Any, int]]:
+    """Several strata_bytes."""
+    refuse_string(values, name)
     return [] if values is None else [c_bytes(value, name) for value in values]
 
 

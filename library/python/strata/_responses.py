@@ -1,8 +1,9 @@
 """Converts the results of the C library."""
-from typing import Any
+from collections.abc import Callable, Iterable
+from typing import Any, cast
 
 from . import _core
-from ._native import address, from_c_bytes, lib, output
+from ._native import Bytes, address, ffi, from_c_bytes, lib, output, owned, refuse_string
 from ._results import (Change, DeleteResult, KeyDiff, PutResult, RangeResult, Record, RecordWithDeadline, Response,
                        TxnResult)
 from ._times import from_microseconds
@@ -14,6 +15,17 @@ def _records(result: Any) -> list[Record]:
     for start in range(0, count, _core.LARGEST_PAGE):
         records += _core.records(address(result.records + start), min(count - start, _core.LARGEST_PAGE))
     return records
+
+
+def many_records(run: Callable[[Callable[[], Any]], Any], function: Any, handle: Any, keys: Iterable[Bytes],
+                 *arguments: int) -> list[Record | None]:
+    """Calls one of the C functions named get_many through `run`."""
+    refuse_string(keys, "keys")
+    held, array = _core.keys(keys)
+    pointer = ffi.from_buffer("strata_bytes[]", array)
+    # The call may outlast an interruption, and its closure keeps the keys.
+    found = _records(run(lambda: owned("strata_result", function, handle, pointer, len(held), *arguments)))
+    return cast(list[Record | None], found)
 
 
 def _previous(c: Any) -> Record | None:

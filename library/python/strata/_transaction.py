@@ -4,7 +4,7 @@ import functools
 import inspect
 import sys
 import threading
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Iterable
 from typing import TYPE_CHECKING, Any, Protocol, SupportsIndex
 
 from . import _attempts, _core, errors
@@ -15,7 +15,7 @@ from ._keys import Scan
 from ._native import Bytes, address, c_bytes, check, ffi, integer, lib, output, owned, to_int
 from ._operations import Compare, Delete, Operation, Put, Range, to_flags
 from ._resource import Resource
-from ._responses import _records
+from ._responses import _records, many_records
 from ._results import Record
 from ._times import Moment
 from ._undo import ANYONE, Revert, RevertResult
@@ -75,6 +75,10 @@ class Transaction(Resource):
         """Returns the key's record, or None. A record that this transaction has put has no revisions yet."""
         read = Operation({"type": lib.STRATA_RANGE, "key": c_bytes(key, "key")})  # cheaper than Range(key)
         return next(iter(self._range(read)), None)
+
+    def get_many(self, keys: Iterable[Bytes]) -> list[Record | None]:
+        """Like a get() for each key; see Db.get_many."""
+        return many_records(self._read, lib.strata_transaction_get_many, self._handle, keys)
 
     def __contains__(self, key: Bytes) -> bool:
         return self.get(key) is not None

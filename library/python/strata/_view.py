@@ -12,7 +12,7 @@ from ._keep import HistoryGap, list_gaps
 from ._native import Bytes, c_bytes, check, ffi, integer, lib, owned
 from ._operations import Operation, Range, SortField
 from ._resource import Resource
-from ._responses import to_response
+from ._responses import many_records, to_response
 from ._results import RangeResult, Record, Response
 from ._times import from_microseconds
 
@@ -66,6 +66,10 @@ class View(_core.View, Reader):
         super().__init__(handle, store._run, lib.strata_view_range)
         self._store = store  # the collector would close it
         self.revision = integer(lib.strata_view_revision, handle)
+
+    def get_many(self, keys: Iterable[Bytes]) -> list[Record | None]:
+        """Like Db.get_many."""
+        return many_records(self._run, lib.strata_view_get_many, self._handle, keys)
 
     def gaps(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None) -> list[HistoryGap]:
         """Returns the keys of a range that a view with skip_gaps leaves out. Call it after the reads, as gaps grow."""

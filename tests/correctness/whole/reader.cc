@@ -315,6 +315,19 @@ void Reader::Range(const Selection& selection, Revision revision) {
   CheckState(got, selection, revision);
 }
 
+Status Reader::CheckGetMany(const Db* db, Revision revision,
+                            const Listing& listing) {
+  std::vector<std::string_view> keys;
+  keys.reserve(listing.versions.size());
+  for (const Version& version : listing.versions) keys.push_back(version.key);
+  ASSIGN_OR_RETURN(const FoundRecords found, db->GetMany(keys, revision));
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (!found[i] || !listing.versions[i].HasRecordOf(Version::Of(**found[i])))
+      run_.Fail("GetMany lacks ", listing.versions[i], ", which a view lists");
+  }
+  return Status::Ok();
+}
+
 void Reader::View(const Selection& selection, Revision revision) {
   const bool partial = run_.random().OneIn(2);
   const bool reverse = run_.random().OneIn(3);
@@ -324,7 +337,9 @@ void Reader::View(const Selection& selection, Revision revision) {
   const auto got = scene_.Retry([&](Db* db) -> StatusOr<Listing> {
     ASSIGN_OR_RETURN(const auto view, partial ? db->NewPartialView(revision)
                                               : db->NewView(revision));
-    return ListView(view, selection, reverse);
+    ASSIGN_OR_RETURN(Listing listing, ListView(view, selection, reverse));
+    if (!partial) RETURN_IF_ERROR(CheckGetMany(db, revision, listing));
+    return listing;
   });
   if (got.ok()) {
     CheckState(*got, selection, revision);

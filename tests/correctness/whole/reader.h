@@ -74,6 +74,7 @@ class Reader {
   void ListRules();
   void CheckState(const Listing& got, const Selection& selection,
                   Revision revision, bool by_time = false);
+  Status CheckGetMany(const Db* db, Revision revision, const Listing& listing);
   void CheckVersion(const Version* got, const std::string& key,
                     Revision revision);
   void CheckDeadline(const Version& got);

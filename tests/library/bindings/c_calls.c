@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "strata/c_many.h"
 #include "tests/library/bindings/c_check.h"
 
 static const strata_bytes kNone = {NULL, 0};
@@ -214,6 +215,14 @@ static void views(strata_db* db) {
   EXPECT(revision == 3);
   OK(strata_view_get(view, B("a"), &r));
   RECORDS("a=3 ", r);
+  const strata_bytes keys[] = {B("b1"), B("a"), B("missing")};
+  OK(strata_view_get_many(view, keys, 2, &r));
+  RECORDS("b1=2 a=3 ", r);
+  OK(strata_get_many(db, keys, 3, 0, &r));
+  EXPECT(r->record_count == 3 && r->records[1].value.size == 5);
+  EXPECT(!r->records[1].deleted && r->records[2].deleted);
+  strata_free(r);
+  FAILS(STRATA_INVALID_ARGUMENT, strata_get_many(db, NULL, 1, 0, &r));
   const strata_op all = {.type = STRATA_RANGE, .flags = STRATA_PREFIX};
   OK(strata_view_range(view, &all, &r));
   RECORDS("a=3 b1=2 ", r);

@@ -105,6 +105,24 @@ class AnyStore:
             self.assertEqual([b"0"], values(view.iterator()))
         self.assertRaisesRegex(strata.ClosedError, "View", view.get, b"a")
 
+    def test_get_many(self):
+        first, _ = self.fill(b"a", b"b")
+        a, b = self.db.get(b"a"), self.db.get(b"b")
+        self.assertEqual([b, None, a, a], self.db.get_many([b"b", b"missing", b"a", bytearray(b"a")]))
+        self.assertEqual([a, None], self.db.get_many(iter([b"a", b"b"]), revision=first))
+        self.assertEqual([], self.db.get_many([]))
+        with self.db.view(first) as view:
+            self.assertEqual([None, a], view.get_many((b"b", b"a")))
+
+        def without_a(txn):
+            txn.delete(b"a")
+            return txn.get_many([b"a", b"b"])
+
+        self.assertEqual([None, b], self.db.transact(without_a))
+        self.assertRaisesRegex(TypeError, "keys must be a list", self.db.get_many, b"ab")
+        self.assertRaisesRegex(TypeError, "key must be bytes", self.db.get_many, ["a"])
+        self.assertRaises(strata.InvalidArgumentError, self.db.get_many, [b""])
+
     def test_history_and_changes(self):
         first, second, _ = self.fill(b"h", b"h", b"other")
         last = self.db.delete(b"h").revision
