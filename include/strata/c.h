@@ -198,9 +198,10 @@ const strata_error* strata_set_logger(int level, strata_log log, void* context);
 // Returns nonzero to end the wait. It may call the library, but cannot close
 // the store.
 typedef int (*strata_interrupt)(void* context);
-// While this thread waits for an exclusive transaction or for a shared store's
-// writer, it calls `interrupt` at least every 0.1 s. If that ends the wait, the
-// error is STRATA_CANCELED, and a write may still be applied. NULL removes it.
+// While this thread waits for an exclusive transaction, for a shared store's
+// writer, or without a timeout for a transaction's turn, it calls `interrupt`
+// at least every 0.1 s. If that ends the wait, the error is STRATA_CANCELED,
+// and a write may still be applied. NULL removes it.
 void strata_set_interrupt(strata_interrupt interrupt, void* context);
 
 // --- Opening and closing. `options` is NULL, or a NULL-terminated array of

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/host/interrupt.h"
 #include "base/shortage.h"
 #include "base/status.h"
 #include "library/db/txn/attempt.h"
@@ -20,6 +21,7 @@ namespace strata {
 namespace api {
 namespace {
 
+constexpr Duration kInterruptPoll = std::chrono::milliseconds(100);
 constexpr Duration kPatienceMin = std::chrono::seconds(2);
 // A transaction asks for a LocalStore::Preview in this many attempts, if they
 // are this quick. Otherwise the TurnQueue and the Priority serve it better.
@@ -243,7 +245,17 @@ StatusOr<Transaction::Outcome> RetryingTransaction::Commit(
     if (!called.has_value()) called = queue_->Now();
     const Duration waited = queue_->Now() - *called;
     if (waited >= timeout) return outcome;
-    queue_->Wait(&place_, std::min(outcome->pause, timeout - waited));
+    Duration pause = std::min(outcome->pause, timeout - waited);
+    // A caller with a timeout can look for an interrupt by itself.
+    const bool interruptible =
+        timeout == Duration::max() && thread_interrupt.function != nullptr;
+    if (interruptible) pause = std::min(pause, kInterruptPoll);
+    queue_->Wait(&place_, pause);
+    if (const Status ends = interruptible ? CheckInterrupt() : Status::Ok();
+        !ends.ok()) {
+      End(Revision()).IgnoreError();
+      return ends;
+    }
   }
 } catch (const std::bad_alloc&) {
   End(Revision()).IgnoreError();
