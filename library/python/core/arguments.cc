@@ -24,8 +24,11 @@ bool SetKeyword(const Signature& signature, PyObject* name, PyObject* value,
   return false;
 }
 
-bool ToInt64(PyObject* value, int64_t* number) {
-  *number = PyLong_AsLongLong(value);
+bool ToInt64(PyObject* value, const char* name, int64_t* number) {
+  int overflow = 0;
+  *number = PyLong_AsLongLongAndOverflow(value, &overflow);
+  if (overflow != 0)
+    PyErr_Format(PyExc_OverflowError, "%s must fit into 64 bits", name);
   return *number != -1 || PyErr_Occurred() == nullptr;
 }
 
@@ -54,20 +57,21 @@ bool Parse(const Signature& signature, PyObject* const* args, Py_ssize_t count,
   return true;
 }
 
-bool ToRevision(const Module& module, PyObject* value, int64_t* revision) {
+bool ToInteger(const Module& module, PyObject* value, const char* name,
+               int64_t* number) {
   if (value == nullptr) return true;
-  if (PyLong_CheckExact(value)) return ToInt64(value, revision);
-  const Ref number(
-      PyObject_CallMethod(module.native, "to_int", "Os", value, "revision"));
-  return number && ToInt64(number.get(), revision);
+  if (PyLong_CheckExact(value)) return ToInt64(value, name, number);
+  const Ref exact(
+      PyObject_CallMethod(module.native, "to_int", "Os", value, name));
+  return exact && ToInt64(exact.get(), name, number);
 }
 
 bool ToLease(const Module& module, PyObject* value, int64_t* lease) {
   if (value == nullptr || value == Py_None) return true;
-  if (PyLong_CheckExact(value)) return ToInt64(value, lease);
+  if (PyLong_CheckExact(value)) return ToInt64(value, "lease", lease);
   const Ref number(
       PyObject_CallMethod(module.native, "lease_id", "(O)", value));
-  return number && ToInt64(number.get(), lease);
+  return number && ToInt64(number.get(), "lease", lease);
 }
 
 bool ToTtl(const Module& module, PyObject* value, int64_t* ttl_ms) {
@@ -84,7 +88,7 @@ bool ToTtl(const Module& module, PyObject* value, int64_t* ttl_ms) {
   }
   const Ref number(
       PyObject_CallMethod(module.units, "ttl_milliseconds", "(O)", value));
-  return number && ToInt64(number.get(), ttl_ms);
+  return number && ToInt64(number.get(), "ttl", ttl_ms);
 }
 
 }  // namespace strata::python

@@ -41,9 +41,29 @@ inline strata_bytes Borrow(PyObject* bytes) {
 }
 
 // These leave the output unchanged if `value` is null.
-bool ToRevision(const Module& module, PyObject* value, int64_t* revision);
+bool ToInteger(const Module& module, PyObject* value, const char* name,
+               int64_t* number);
+inline bool ToRevision(const Module& module, PyObject* value,
+                       int64_t* revision) {
+  return ToInteger(module, value, "revision", revision);
+}
 bool ToLease(const Module& module, PyObject* value, int64_t* lease);
 // Rejects a TTL that is not positive.
 bool ToTtl(const Module& module, PyObject* value, int64_t* ttl_ms);
+
+// The first four arguments of a put: key, value, lease and ttl.
+struct PutArguments {
+  bool Convert(const Module& module, PyObject* const* values) {
+    key = ToBytes(module, values[0], "key");
+    if (key) value = ToBytes(module, values[1], "value");
+    return value && ToLease(module, values[2], &lease) &&
+           ToTtl(module, values[3], &ttl_ms);
+  }
+
+  Ref key;
+  Ref value;
+  int64_t lease = 0;
+  int64_t ttl_ms = 0;  // 0: none
+};
 
 }  // namespace strata::python

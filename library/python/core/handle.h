@@ -7,13 +7,19 @@
 namespace strata::python {
 
 // An instance of _core.Handle, the base class of the module's other types.
-// Python allocates it zeroed, and a subclass in the package calls _attach,
-// except for an Iterator.
+// Python allocates it zeroed. A subclass in the package calls _attach, unless
+// this module creates the C handle.
 struct Handle {
+  // Takes `created`, even after an error. Its calls wait as those of `parent`.
+  bool Own(const Handle& parent, void* created);
+  // The same for a handle that has an owner, whose reference it takes.
+  void Adopt(const Handle& parent, void* created, PyObject* its_owner);
+
   PyObject head;
   const Module* module;  // the object's type keeps it alive
-  // The subclass owns it. The library rejects it once it is freed.
-  void* c_handle;
+  void* c_handle;        // the library rejects it once it is freed
+  // A capsule that frees it. If that is null, the subclass owns it.
+  PyObject* owner;
   bool closed;
   // False if calls may wait for a cluster. A method `name` then parses its
   // arguments and calls self._dispatch("_name", ...), which runs the second
@@ -55,5 +61,6 @@ extern PyType_Spec db_spec;
 extern PyType_Spec view_spec;
 extern PyType_Spec batch_spec;
 extern PyType_Spec iterator_spec;
+extern PyType_Spec transaction_spec;
 
 }  // namespace strata::python

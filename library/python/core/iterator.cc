@@ -112,11 +112,6 @@ PyObject* SeekIterator(PyObject* self, PyObject* const* args, Py_ssize_t count,
   return Py_NewRef(self);
 }
 
-PyObject* AddressOfIterator(PyObject* self, PyObject* /*unused*/) {
-  return CheckOpen(self) ? PyLong_FromVoidPtr(IteratorOf(self).c_iterator())
-                         : nullptr;
-}
-
 void DeallocateIterator(PyObject* self) {
   IteratorOf(self).Release();
   DeallocateHandle(self);
@@ -129,7 +124,6 @@ PyMethodDef iterator_methods[] = {
      "`key`. Returns the iterator."},
     {"_seek", AsMethod(SeekIterator<true>), kFastCall, nullptr},
     {"_load_page", LoadPage, METH_NOARGS, nullptr},
-    {"_address", AddressOfIterator, METH_NOARGS, nullptr},
     {"_release", ReleaseIterator, METH_NOARGS, nullptr},
     {}};
 PyMemberDef iterator_members[] = {

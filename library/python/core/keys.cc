@@ -1,10 +1,12 @@
-// Db.get, Db.put, View.get and Batch.put.
+// The types Db, View and Batch, with their gets and puts.
 #include <cstdint>
 #include <utility>
 
 #include "library/python/core/arguments.h"
+#include "library/python/core/calls.h"
 #include "library/python/core/handle.h"
 #include "library/python/core/iterator.h"
+#include "library/python/core/operations.h"
 
 namespace strata::python {
 namespace {
@@ -85,28 +87,9 @@ PyObject* ViewGet(PyObject* self, PyObject* const* args, Py_ssize_t count,
                                  Borrow(key.get()));
 }
 
-// The first four arguments of Db.put and Batch.put.
-struct PutArguments {
-  bool Convert(const Module& module, PyObject* const* values) {
-    key = ToBytes(module, values[0], "key");
-    if (key) value = ToBytes(module, values[1], "value");
-    return value && ToLease(module, values[2], &lease) &&
-           ToTtl(module, values[3], &ttl_ms);
-  }
-
-  Ref key;
-  Ref value;
-  int64_t lease = 0;
-  int64_t ttl_ms = 0;  // 0: none
-};
-
 PyObject* PutKey(Handle& db, const PutArguments& put, PyObject* sync) {
-  unsigned flags = 0;
-  if (sync != Py_None) {
-    const int wait = PyObject_IsTrue(sync);
-    if (wait < 0) return nullptr;
-    flags = wait != 0 ? STRATA_SYNC : STRATA_NO_SYNC;
-  }
+  const int flags = SyncFlags(sync);
+  if (flags < 0) return nullptr;
   int64_t revision = 0;
   const Module& module = *db.module;
   auto* const store = static_cast<strata_db*>(db.c_handle);
@@ -146,10 +129,7 @@ PyObject* DbPut(PyObject* self, PyObject* const* args, Py_ssize_t count,
     return PyObject_CallMethod(self, "_put_with_previous", "OOLO",
                                put.key.get(), put.value.get(), put.lease, ttl);
   }
-  // Only a dispatched call can yield to other greenlets.
-  const bool may_yield =
-      db.shared && PyDict_GetItemString(PyImport_GetModuleDict(), "gevent");
-  if (!kDispatched && (!db.direct || may_yield)) {
+  if (!kDispatched && !RunsHere(db)) {
     return PyObject_CallMethod(self, "_dispatch", "sOOLOO", "_put",
                                put.key.get(), put.value.get(), put.lease, ttl,
                                sync);
@@ -157,11 +137,6 @@ PyObject* DbPut(PyObject* self, PyObject* const* args, Py_ssize_t count,
   SignalScope scope(*db.module);  // it may wait for an exclusive transaction
   return scope.Finish(PutKey(db, put, sync));
 }
-
-struct BatchObject {
-  Handle handle;
-  Py_ssize_t size;
-};
 
 bool AddPut(const Handle& batch, const PutArguments& put) {
   const Module& module = *batch.module;
@@ -205,6 +180,11 @@ PyMethodDef db_methods[] = {
     {"_iterator", AsMethod(NewIterator<strata_db, true>), kFastCall, nullptr},
     {"_get", AsMethod(DbGet<true>), kFastCall, nullptr},
     {"_put", AsMethod(DbPut<true>), kFastCall, nullptr},
+    {"_range", DbRange, METH_VARARGS, nullptr},
+    {"_delete", DbDelete, METH_VARARGS, nullptr},
+    {"_execute", DbExecute, METH_VARARGS, nullptr},
+    {"_write", DbWrite, METH_VARARGS, nullptr},
+    {"_increment", DbIncrement, METH_VARARGS, nullptr},
     {}};
 PyType_Slot db_slots[] = {{Py_tp_methods, db_methods}, {}};
 
@@ -216,16 +196,27 @@ PyMethodDef view_methods[] = {
      kNewIteratorHelp},
     {"_iterator", AsMethod(NewIterator<strata_view, true>), kFastCall, nullptr},
     {"_get", AsMethod(ViewGet<true>), kFastCall, nullptr},
+    {"_open", OpenView, METH_VARARGS, nullptr},
+    {"_range", ViewRange, METH_VARARGS, nullptr},
     {}};
-PyType_Slot view_slots[] = {{Py_tp_methods, view_methods}, {}};
+PyMemberDef view_members[] = {
+    {"revision", T_LONGLONG, offsetof(ViewObject, revision), READONLY,
+     "The revision that the view shows."},
+    {}};
+PyType_Slot view_slots[] = {
+    {Py_tp_methods, view_methods}, {Py_tp_members, view_members}, {}};
 
 PyMethodDef batch_methods[] = {
     {"put", AsMethod(BatchPut), kFastCall,
      "put($self, key, value, *, lease=None, ttl=None)\n--\n\n"
      "Adds a put, and returns the batch."},
+    {"clear", AsMethod(ClearBatch), METH_METHOD | kFastCall,
+     "clear($self)\n--\n\nRemoves all operations."},
+    {"_share", ShareBatch, METH_O, nullptr},
+    {"_delete", BatchDelete, METH_VARARGS, nullptr},
     {}};
 PyMemberDef batch_members[] = {
-    {"_size", T_PYSSIZET, offsetof(BatchObject, size), 0, nullptr}, {}};
+    {"_size", T_PYSSIZET, offsetof(BatchObject, size), READONLY, nullptr}, {}};
 PyType_Slot batch_slots[] = {
     {Py_tp_methods, batch_methods}, {Py_tp_members, batch_members}, {}};
 
@@ -233,7 +224,7 @@ PyType_Slot batch_slots[] = {
 
 PyType_Spec db_spec = {"strata._core.Db", sizeof(Handle), 0, kTypeFlags,
                        db_slots};
-PyType_Spec view_spec = {"strata._core.View", sizeof(Handle), 0, kTypeFlags,
+PyType_Spec view_spec = {"strata._core.View", sizeof(ViewObject), 0, kTypeFlags,
                          view_slots};
 PyType_Spec batch_spec = {"strata._core.Batch", sizeof(BatchObject), 0,
                           kTypeFlags, batch_slots};

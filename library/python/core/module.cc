@@ -8,45 +8,43 @@
 #include "library/python/core/handle.h"
 #include "library/python/core/iterator.h"
 #include "library/python/core/records.h"
+#include "library/python/core/requests.h"
+#include "library/python/core/responses.h"
+#include "library/python/core/selection.h"
 #include "library/python/core/signal_scope.h"
 
 namespace strata::python {
 namespace {
 
-// records(address, count): converts an array of strata_record. That of a key
-// which strata_get_many has not found becomes None.
+// records(address, count): NewRecords for an array of strata_record.
 PyObject* ConvertRecords(PyObject* self, PyObject* args) {
   uint64_t address = 0;
   Py_ssize_t count = 0;
   if (PyArg_ParseTuple(args, "Kn", &address, &count) == 0) return nullptr;
   const auto* const records = reinterpret_cast<const strata_record*>(address);
-  Ref list(PyList_New(0));
-  for (Py_ssize_t i = 0; list && i < count; ++i) {
-    const Ref record(records[i].deleted != 0 && records[i].key.size == 0
-                         ? Py_NewRef(Py_None)
-                         : NewRecord(StateOf(self), records[i]));
-    if (!record || PyList_Append(list.get(), record.get()) != 0) return nullptr;
-  }
-  return list.release();
+  return NewRecords(StateOf(self), {records, records + count});
 }
 
 // keys(items): returns the items as bytes, and a bytes object with a
 // strata_bytes for each. The latter points into the former.
 PyObject* ConvertKeys(PyObject* self, PyObject* items) {
-  const Ref given(PySequence_Tuple(items));
-  if (!given) return nullptr;
-  const Py_ssize_t count = PyTuple_Size(given.get());
-  const Ref keys(PyTuple_New(count));
+  const Ref source(PyObject_GetIter(items));
+  const Ref keys(source ? PyList_New(0) : nullptr);
+  if (!keys) return nullptr;
+  // One by one, as a generator may reuse its buffer.
+  while (const Ref item{PyIter_Next(source.get())}) {
+    const Ref key = ToBytes(StateOf(self), item.get(), "key");
+    if (!key || PyList_Append(keys.get(), key.get()) != 0) return nullptr;
+  }
+  if (PyErr_Occurred() != nullptr) return nullptr;
+  const Py_ssize_t count = PyList_Size(keys.get());
   const Ref array(PyBytes_FromStringAndSize(
       nullptr, count * Py_ssize_t{sizeof(strata_bytes)}));
-  if (!keys || !array) return nullptr;
+  if (!array) return nullptr;
   char* at = PyBytes_AsString(array.get());
   for (Py_ssize_t i = 0; i < count; ++i, at += sizeof(strata_bytes)) {
-    Ref key = ToBytes(StateOf(self), PyTuple_GetItem(given.get(), i), "key");
-    if (!key) return nullptr;
-    const strata_bytes bytes = Borrow(key.get());
+    const strata_bytes bytes = Borrow(PyList_GetItem(keys.get(), i));
     std::memcpy(at, &bytes, sizeof bytes);
-    PyTuple_SetItem(keys.get(), i, key.release());
   }
   return PyTuple_Pack(2, keys.get(), array.get());
 }
@@ -130,6 +128,28 @@ bool FindFunctions(Module* module) {
          find("strata_batch_put", &module->batch_put) &&
          find("strata_write_key_ttl", &module->write_key_ttl) &&
          find("strata_batch_put_ttl", &module->batch_put_ttl) &&
+         find("strata_batch_new", &module->batch_new) &&
+         find("strata_batch_delete", &module->batch_delete) &&
+         find("strata_write", &module->write) &&
+         find("strata_execute", &module->execute) &&
+         find("strata_increment", &module->increment) &&
+         find("strata_result_authors", &module->result_authors) &&
+         find("strata_result_expiries", &module->result_expiries) &&
+         find("strata_view_new", &module->view_new[0]) &&
+         find("strata_view_new_at", &module->view_new[1]) &&
+         find("strata_view_new_partial", &module->view_new[2]) &&
+         find("strata_view_new_partial_at", &module->view_new[3]) &&
+         find("strata_view_new_local", &module->view_new_local) &&
+         find("strata_view_revision", &module->view_revision) &&
+         find("strata_view_range", &module->view_range) &&
+         find("strata_transaction_new", &module->transaction_new) &&
+         find("strata_transaction_new_exclusive",
+              &module->transaction_new_exclusive) &&
+         find("strata_transaction_attempt", &module->transaction_attempt) &&
+         find("strata_transaction_execute", &module->transaction_execute) &&
+         find("strata_transaction_increment", &module->transaction_increment) &&
+         find("strata_transaction_commit", &module->transaction_commit) &&
+         find("strata_transaction_revision", &module->transaction_revision) &&
          find("strata_loader_put", &module->loader_put) &&
          find("strata_set_logger", &module->set_logger) &&
          find("strata_set_interrupt", &module->set_interrupt) &&
@@ -153,13 +173,23 @@ bool FindObjects(Module* module) {
     return object != nullptr;
   };
   const Ref results(PyImport_ImportModule("strata._results"));
-  return results &&
+  const auto find = [&](const char* name, Dataclass* found) {
+    return set(&found->type, PyObject_GetAttrString(results.get(), name)) &&
+           set(&found->fields,
+               PyObject_GetAttrString(found->type, "__slots__"));
+  };
+  const Ref times(results ? PyImport_ImportModule("strata._times") : nullptr);
+  return times && find("PutResult", &module->put_result) &&
+         find("TxnResult", &module->txn_result) &&
+         find("Change", &module->change) &&
+         find("DeleteResult", &module->delete_result) &&
+         find("RangeResult", &module->range_result) &&
          set(&module->native, PyImport_ImportModule("strata._native")) &&
          set(&module->units, PyImport_ImportModule("strata._units")) &&
          set(&module->record_type,
              PyObject_GetAttrString(results.get(), "Record")) &&
-         set(&module->put_result_type,
-             PyObject_GetAttrString(results.get(), "PutResult")) &&
+         set(&module->from_microseconds,
+             PyObject_GetAttrString(times.get(), "from_microseconds")) &&
          set(&module->iterator_type_name,
              PyUnicode_InternFromString("_iterator_type")) &&
          set(&module->store_name, PyUnicode_InternFromString("_store")) &&
@@ -181,18 +211,33 @@ int InitializeModule(PyObject* self) {
   const Ref base = AddType(self, &handle_spec, nullptr);
   if (!base) return -1;
   for (PyType_Spec* spec :
-       {&db_spec, &view_spec, &batch_spec, &iterator_spec}) {
+       {&db_spec, &view_spec, &batch_spec, &iterator_spec, &transaction_spec}) {
     if (!AddType(self, spec, base.get())) return -1;
   }
   if (PyModule_AddIntConstant(self, "FIRST_PAGE", kFirstPage) != 0) return -1;
   return PyModule_AddIntConstant(self, "LARGEST_PAGE", kLargestPage);
 }
 
-std::array<PyObject*, 8> ObjectsOf(PyObject* self) {
+auto ObjectsOf(PyObject* self) {
   const Module& module = StateOf(self);
-  return {module.native,        module.record_type,   module.put_result_type,
-          module.revision_name, module.previous_name, module.iterator_type_name,
-          module.store_name,    module.units};
+  return std::array{module.native,
+                    module.record_type,
+                    module.from_microseconds,
+                    module.revision_name,
+                    module.previous_name,
+                    module.iterator_type_name,
+                    module.store_name,
+                    module.units,
+                    module.put_result.type,
+                    module.put_result.fields,
+                    module.txn_result.type,
+                    module.txn_result.fields,
+                    module.change.type,
+                    module.change.fields,
+                    module.delete_result.type,
+                    module.delete_result.fields,
+                    module.range_result.type,
+                    module.range_result.fields};
 }
 
 int TraverseModule(PyObject* self, visitproc visit, void* arg) {
@@ -209,6 +254,13 @@ void FreeModule(void* self) {
 PyMethodDef module_functions[] = {
     {"records", ConvertRecords, METH_VARARGS, nullptr},
     {"keys", ConvertKeys, METH_O, nullptr},
+    {"select", SelectKeys, METH_VARARGS, nullptr},
+    {"put", Encode<&Request::Put>, METH_VARARGS, nullptr},
+    {"delete", Encode<&Request::Delete>, METH_VARARGS, nullptr},
+    {"range", Encode<&Request::Range>, METH_VARARGS, nullptr},
+    {"txn", Encode<&Request::Txn>, METH_VARARGS, nullptr},
+    {"compare", EncodeCompare, METH_VARARGS, nullptr},
+    {"changes", ConvertChanges, METH_O, nullptr},
     {"load", LoadPairs, METH_VARARGS, nullptr},
     {"stepwise_iterator", WrapStepwise, METH_VARARGS, nullptr},
     {"set_logger", SetLogger, METH_VARARGS, nullptr},

@@ -81,12 +81,25 @@ PyObject* NewRecord(const Module& module, const strata_record& source) {
   return record.release();
 }
 
+PyObject* NewRecords(const Module& module,
+                     std::span<const strata_record> sources) {
+  Ref list(PyList_New(0));
+  for (size_t i = 0; list && i < sources.size(); ++i) {
+    LetOthersRun(i);
+    const bool missing = sources[i].deleted != 0 && sources[i].key.size == 0;
+    const Ref record(missing ? Py_NewRef(Py_None)
+                             : NewRecord(module, sources[i]));
+    if (!record || PyList_Append(list.get(), record.get()) != 0) return nullptr;
+  }
+  return list.release();
+}
+
 // A frozen dataclass initializes itself with the generic setter too.
 PyObject* RecordPool::GetPutResult(const Module& module, int64_t revision) {
   const Ref number(PyLong_FromLongLong(revision));
   if (!number) return nullptr;
   if (put_result_ == nullptr || Py_REFCNT(put_result_) != 1) {
-    Ref created(Allocate(module.put_result_type, 0));
+    Ref created(Allocate(module.put_result.type, 0));
     if (!created || PyObject_GenericSetAttr(created.get(), module.previous_name,
                                             Py_None) != 0) {
       return nullptr;

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstdint>
+#include <span>
 
 #include "library/python/core/module.h"
 
@@ -10,6 +11,10 @@ namespace strata::python {
 // Returns a strata.Record. `source` is read before any Python code can run,
 // such as a finalizer that frees it.
 PyObject* NewRecord(const Module& module, const strata_record& source);
+// Returns a list of them, with None for a key that strata_get_many has not
+// found.
+PyObject* NewRecords(const Module& module,
+                     std::span<const strata_record> sources);
 
 // Creating and destroying a Record costs more than reading it from the store.
 // So, as zip() does with its tuples, this refills an earlier Record to which

@@ -299,7 +299,7 @@ class Db(_Reader):
             return function(last := txn)
 
         result, _ = await transact(self, attempt, attempts, exclusive=exclusive)
-        return result, last._blocking._revision
+        return result, last._blocking._written or None
 
     def exclusive(self) -> contextlib.AbstractAsyncContextManager[Transaction]:
         """Like strata.Db.exclusive, with `async with`. The block must not wait for another task's write."""

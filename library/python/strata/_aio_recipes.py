@@ -68,6 +68,7 @@ class Transaction:
     def __init__(self, blocking: _transaction.Transaction, db: "Db") -> None:
         self._blocking = blocking
         self._threads = db._threads
+        blocking._guard()  # its tasks use several threads
 
     async def get(self, key: Bytes) -> Record | None:
         return await self._threads.reads.run(functools.partial(self._blocking.get, to_bytes(key, "key")))
@@ -134,8 +135,9 @@ async def exclusively(db: "Db") -> AsyncGenerator[Transaction, None]:
     _transaction.refuse_gevent()
     threads.refuse_if_held("begin another one")
     await threads.await_turn()
-    with await threads.exclusive_begins.run(lambda: _transaction.Transaction(db._blocking, 1, exclusive=True),
-                                            lambda begun: begun.when_done(_end_turn)) as txn:
+    with await threads.exclusive_begins.run(
+            lambda: _transaction.Transaction(db._blocking)._begin(1, exclusive=True),
+            lambda begun: begun.when_done(_end_turn)) as txn:
         with threads.holding_task(txn._begin_attempt()):
             yield Transaction(txn, db)
         await threads.exclusive_commits.run(functools.partial(_commit_attempt, txn), threads.order_before_writes)
@@ -153,13 +155,14 @@ async def transact(db: "Db", function: Callable[[Transaction], Awaitable[T]], at
     if exclusive:
         async with exclusively(db) as only:
             result = await _call(function, only)
-        return result, only._blocking._revision or 0
-    txn, turn = _transaction.Transaction(db._blocking, attempts), None
+        return result, only._blocking._written
+    txn, turn = _transaction.Transaction(db._blocking)._begin(attempts), None
     try_commit = functools.partial(_commit_attempt, txn)
 
     def undo_commit(done: Any) -> None:
-        if undo is not None and done.state == lib.STRATA_COMMITTED:
-            undo(result, done.revision)
+        state, revision, _ = done
+        if undo is not None and state == lib.STRATA_COMMITTED:
+            undo(result, revision)
 
     def send() -> Awaitable[Any]:
         return db._threads.write(try_commit) if undo is None else db._threads.write_or_undo(try_commit, undo_commit)
@@ -175,12 +178,14 @@ async def transact(db: "Db", function: Callable[[Transaction], Awaitable[T]], at
                     raise
             finally:
                 _attempts.current.set(outer)  # reset() would raise if the collector closes the coroutine
-            while (commit := await send()).state == lib.STRATA_WAITING:
+            state, revision, pause_ms = await send()
+            while state == lib.STRATA_WAITING:
                 turn = turn or _Turn(db, lib.strata_poller_arm_transaction, txn)
-                await turn.wait(commit.pause_ms / 1000)
-            if commit.state == lib.STRATA_COMMITTED:
+                await turn.wait(pause_ms / 1000)
+                state, revision, pause_ms = await send()
+            if state == lib.STRATA_COMMITTED:
                 txn.close()
-                return result, commit.revision
+                return result, revision
     finally:
         if not txn._closed:
             txn._closed = True

@@ -1,7 +1,8 @@
 """Write batches."""
+from collections.abc import Callable
+
 from . import _core
-from ._keys import select
-from ._native import Bytes, Self, address, check, lib, owned
+from ._native import Bytes, Self
 
 
 class Batch(_core.Batch):
@@ -10,7 +11,7 @@ class Batch(_core.Batch):
     revision: int | None = None  # set at the end of `with db.batch()`, if that has changed anything
 
     def __init__(self) -> None:
-        Batch.clear(self)
+        _core.Batch.clear(self)
 
     def __len__(self) -> int:
         return self._size
@@ -19,19 +20,27 @@ class Batch(_core.Batch):
         """A shallow copy: both batches share their operations until one is cleared."""
         other = type(self).__new__(type(self))
         other.__dict__.update(self.__dict__)
-        other._attach(address(self._handle), True, False)
-        other._size = self._size
+        other._share(self)
         return other
 
     def delete(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
                end: Bytes | None = None) -> Self:
-        keys = select(key, prefix, begin, end)
-        check(lib.strata_batch_delete(self._handle, keys["key"], keys["end"], 0))
-        self._size += 1
+        self._delete(key, prefix, begin, end)
         return self
 
-    def clear(self) -> None:
-        # A new handle, because an interrupted write may not have read the old one yet.
-        self._handle = owned("strata_batch", lib.strata_batch_new)
-        self._attach(address(self._handle), True, False)
-        self._size = 0
+
+class BatchBlock:
+    """What Db.batch returns. A generator would take as long as a small write."""
+
+    __slots__ = "_write", "_sync", "_batch"
+
+    def __init__(self, write: Callable[[Batch, bool | None], int | None], sync: bool | None) -> None:
+        self._write, self._sync = write, sync
+
+    def __enter__(self) -> Batch:
+        self._batch = Batch()
+        return self._batch
+
+    def __exit__(self, kind: object, exception: object, traceback: object) -> None:
+        if kind is None:
+            self._batch.revision = self._write(self._batch, self._sync)

@@ -9,8 +9,8 @@ from collections.abc import Callable, Generator, Iterable
 from typing import Any, cast
 
 from . import _core, _lock, errors
-from ._batch import Batch
-from ._blocking import Runner, T, interruptibly
+from ._batch import Batch, BatchBlock
+from ._blocking import Runner, T, gevent_hub, interruptibly
 from ._erase import EraseProgress, EraseResult, erase, purge
 from ._identity import Identity
 from ._iterators import Changes, Diff, Watch
@@ -21,14 +21,14 @@ from ._load import Loader, Pairs, chunks
 from ._mapping import Codec, Mapping
 from ._native import (Bytes, Path, Timeout, c_bytes, c_string, check, ffi, from_c_error, integer, lib, owned,
                       to_bytes, to_int, to_milliseconds)
-from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
-from ._responses import has_changed, many_records, to_changes, to_record_with_deadline
+from ._operations import Compare, Operation, Put, encode_txn, to_flags
+from ._responses import many_records, to_changes, to_record_with_deadline
 from ._results import ArchiveStatus, Change, DeleteResult, Record, RecordWithDeadline, Response, Stats, TxnResult
 from ._times import Moment, from_microseconds, is_moment, past_microseconds, span_begin, to_microseconds, to_span
 from ._transaction import ATTEMPTS, Transaction, exclusively, put_edited, refuse_coroutine, transact, update_attempts
 from ._undo import ALL_KEYS, ANYONE, Confirm, Revert, RevertResult, UndoResult, undo
 from ._units import Duration, Size, lease_seconds, to_size
-from ._view import Reader, View
+from ._view import AT_TIME, LOCAL, PARTIAL, Reader, View
 
 
 class Db(_core.Db, Reader):
@@ -40,7 +40,7 @@ class Db(_core.Db, Reader):
     _author = ""
 
     def __init__(self, handle: Any, run: Runner) -> None:
-        super().__init__(handle, run, lib.strata_execute)
+        super().__init__(handle, run)
         self._identity = Identity()
 
     def close(self) -> None:
@@ -74,13 +74,6 @@ class Db(_core.Db, Reader):
                     return None if put.deadline and put.deadline <= time else self.get(key, revision=put.revision)
             raise
 
-    def _read_range(self, operation: Operation, revision: int) -> Response:
-        # etcd's Range takes one request, but only a view reads kept history.
-        with contextlib.suppress(errors.CompactedError):
-            return self._execute(operation)
-        with self.view(revision) as view:
-            return view._execute(operation)
-
     def get_many(self, keys: Iterable[Bytes], *, revision: int = 0) -> list[Record | None]:
         """Returns the record of each key, or None, all at one revision. It is quicker than a get() for each."""
         return many_records(self._run, lib.strata_get_many, self._handle, keys, to_int(revision, "revision"))
@@ -103,15 +96,14 @@ class Db(_core.Db, Reader):
 
         With `skip_gaps`, its ranges leave out the keys whose past is unknown, and View.gaps lists those.
         """
-        if is_moment(revision):
+        if type(revision) is not int and is_moment(revision):
             return self.view(int(at is not None), at=revision, skip_gaps=skip_gaps)  # with both, that call refuses
-        create, point = lib.strata_view_new_partial if skip_gaps else lib.strata_view_new, to_int(revision, "revision")
-        if at is not None:
-            if point:
-                raise TypeError("view() accepts either revision or at, not both")
-            create = lib.strata_view_new_partial_at if skip_gaps else lib.strata_view_new_at
-            point = to_microseconds(at, "at")
-        return View(self._run(lambda: owned("strata_view", create, self._handle, point)), self)
+        kind = PARTIAL if skip_gaps else 0
+        if at is None:
+            return View(self, kind, revision)
+        if to_int(revision, "revision"):
+            raise TypeError("view() accepts either revision or at, not both")
+        return View(self, kind | AT_TIME, to_microseconds(at, "at"))
 
     def revision_at(self, at: Moment) -> int:
         """Returns the revision that was current at a datetime, or a timedelta ago. A naive datetime is local time.
@@ -126,7 +118,7 @@ class Db(_core.Db, Reader):
 
     def local_view(self) -> View:
         """On a Member, returns its local copy, which needs no majority and may be stale. Otherwise like view()."""
-        return View(self._run(lambda: owned("strata_view", lib.strata_view_new_local, self._handle)), self)
+        return View(self, LOCAL, 0)
 
     def history(self, key: Bytes, *, revision: int | Moment = 0, limit: int = 0) -> list[Change]:
         """Returns the key's changes up to `revision`, newest first."""
@@ -202,12 +194,12 @@ class Db(_core.Db, Reader):
     # Writes; put() is in _core.
 
     def _put_with_previous(self, key: bytes, value: bytes, lease: int, ttl: Duration | None) -> Response:
-        return self._execute(Put(key, value, lease=lease, ttl=ttl, previous=True))
+        return self._execute(Put(key, value, lease=lease, ttl=ttl, previous=True)._encoding)
 
     def delete(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
                end: Bytes | None = None, previous: bool = False) -> DeleteResult:
         """Deletes a key or a range. If there is no such key, the result's revision is None."""
-        return cast(DeleteResult, self._execute(Delete(key, prefix=prefix, begin=begin, end=end, previous=previous)))
+        return self._delete(key, prefix, begin, end, previous)
 
     def write(self, batch: Batch, *, sync: bool | None = None) -> int | None:
         """Applies a batch atomically, and returns its revision; None if it changed nothing.
@@ -216,16 +208,11 @@ class Db(_core.Db, Reader):
         """
         if not isinstance(batch, Batch):
             raise TypeError(f"batch must be a strata.Batch, not {type(batch).__name__}")
-        operations = batch._handle
-        flags = lib.STRATA_OWN_REVISION | (0 if sync is None else to_flags(sync=sync, no_sync=not sync))
-        return self._run(lambda: integer(lib.strata_write, self._handle, operations, flags)) or None
+        return self._write(batch, sync)
 
-    @contextlib.contextmanager
-    def batch(self, *, sync: bool | None = None) -> Generator[Batch, None, None]:
+    def batch(self, *, sync: bool | None = None) -> contextlib.AbstractContextManager[Batch]:
         """A batch that is written at the end of the `with` block, unless the block raises. See Batch.revision."""
-        batch = Batch()
-        yield batch
-        batch.revision = self.write(batch, sync=sync)
+        return BatchBlock(self._write, sync)
 
     def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: Size = 0) -> int:
         """Puts a dict, pairs or an iterator's records in bounded memory, syncs once, and returns the revision.
@@ -246,19 +233,13 @@ class Db(_core.Db, Reader):
     def txn(self, when: Iterable[Compare] = (), then: Iterable[Operation] = (),
             otherwise: Iterable[Operation] = ()) -> TxnResult:
         """Atomically runs `then` if every compare in `when` holds, and `otherwise` if not."""
-        return self._execute_txn(Txn(when, then, otherwise))
+        return cast(TxnResult, self._execute(encode_txn(when, then, otherwise)))
 
     def execute(self, operation: Operation) -> Response:
         """Runs one Put, Delete, Range or Txn, with any of its options."""
         if not isinstance(operation, Operation):
             raise TypeError(f"operation must be a Put, Delete, Range or Txn, not {type(operation).__name__}")
-        return self._execute_txn(operation) if isinstance(operation, Txn) else self._execute(operation)
-
-    def _execute_txn(self, txn: Txn) -> TxnResult:
-        result = cast(TxnResult, self._execute(txn))
-        if has_changed(result) or not txn._has_write():
-            return result
-        return TxnResult(None, result.succeeded, result.responses)  # the store's revision is another writer's
+        return self._execute(operation._encoding)
 
     def transact(self, function: Callable[[Transaction], T], *, attempts: int = ATTEMPTS,
                  exclusive: bool = False) -> T:
@@ -276,7 +257,7 @@ class Db(_core.Db, Reader):
                exclusive: bool = False) -> tuple[T, int | None]:
         """Like transact(), but returns the function's result and its revision; None if it changed nothing."""
         (result, txn), _ = transact(self, lambda txn: (refuse_coroutine(function(txn)), txn), attempts, exclusive)
-        return result, txn._revision
+        return result, txn._written or None
 
     def exclusive(self) -> contextlib.AbstractContextManager[Transaction]:
         """A transaction that is committed at the end of the `with` block, unless the block raises.
@@ -302,7 +283,9 @@ class Db(_core.Db, Reader):
 
     def increment(self, key: Bytes, by: int = 1, *, ttl: Duration | None = None) -> int:
         """Adds to a decimal integer, and returns the sum. A missing key counts as 0, and only then gets `ttl`."""
-        return self.transact(lambda txn: txn.increment(key, by, ttl=ttl))
+        if gevent_hub() is None:
+            return self._increment(key, by, ttl)
+        return self.transact(lambda txn: txn.increment(key, by, ttl=ttl))  # it yields while it waits for its turn
 
     def revert(self, revision: int | None = None, *, made_by: str = ANYONE, user: str = ANYONE,
                after: int | Moment = 0, until: int | Moment = 0, prefix: Bytes | None = None,

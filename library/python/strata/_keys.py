@@ -2,35 +2,14 @@
 from collections.abc import Iterable
 from typing import Any
 
-from ._native import Bytes, c_bytes, c_bytes_list, c_string, ffi, to_bytes, to_int
-
-# The smallest key; and for the C API, as the end of a range: no bound.
-_ZERO = b"\0"
-
-
-def _bounds(prefix: Bytes | None, begin: Bytes | None, end: Bytes | None) -> tuple[bytes, bytes | None]:
-    """The keys that start with `prefix` and are in [begin, end), as one interval."""
-    start = b"" if prefix is None else to_bytes(prefix, "prefix")
-    ends = [] if end is None else [to_bytes(end, "end")]
-    if stem := start.rstrip(b"\xff"):
-        ends.append(stem[:-1] + bytes([stem[-1] + 1]))
-    first = max(_ZERO, start, b"" if begin is None else to_bytes(begin, "begin"))
-    if not ends:
-        return first, None
-    if min(ends) <= first:
-        return b"\1", b"\1"  # no keys, without an end that the C API gives another meaning
-    return first, min(ends)
+from . import _core
+from ._native import Bytes, c_bytes, c_bytes_list, c_string, ffi, to_int
 
 
 def select(key: Bytes | None, prefix: Bytes | None, begin: Bytes | None, end: Bytes | None) -> dict[str, Any]:
     """The fields `key` and `end` of a C request. One of the arguments is required."""
-    is_range = prefix is not None or begin is not None or end is not None
-    if is_range == (key is not None):
-        raise TypeError("pass either a key, or a range as prefix=, begin= and end=; prefix=b'' selects all keys")
-    if key is not None:
-        return {"key": c_bytes(key, "key"), "end": c_bytes(b"", "end")}
-    first, last = _bounds(prefix, begin, end)
-    return {"key": c_bytes(first, "begin"), "end": c_bytes(last or _ZERO, "end")}
+    first, last = _core.select(key, prefix, begin, end)
+    return {"key": c_bytes(first, "key"), "end": c_bytes(last, "end")}
 
 
 class Scan:
@@ -38,8 +17,8 @@ class Scan:
 
     def __init__(self, prefix: Bytes | None, begin: Bytes | None, end: Bytes | None, revision: int,
                  flags: int) -> None:
-        first, last = _bounds(prefix, begin, end)
-        self._fields = {"begin": c_bytes(first, "begin"), "end": c_bytes(last or b"", "end"),
+        first, last = _core.select(None, b"" if prefix is None else prefix, begin, end)
+        self._fields = {"begin": c_bytes(first, "begin"), "end": c_bytes(b"" if last == b"\0" else last, "end"),
                         "revision": to_int(revision, "revision"), "flags": flags}
         self.pointer = ffi.new("strata_scan*", self._fields)
 

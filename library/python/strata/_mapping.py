@@ -17,7 +17,7 @@ from ._native import Self
 from ._operations import Compare, Put
 from ._results import Change, Record
 from ._times import Moment
-from ._transaction import Transaction
+from ._transaction import ATTEMPTS, Transaction, transact
 from ._undo import ALL_KEYS, ANYONE, Confirm, RevertResult, UndoResult
 from ._units import Duration, Size, ttl_seconds
 from ._view import View
@@ -182,9 +182,16 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
 
     def delete(self, key: str) -> int | None:
         """Like `del`, and returns the revision as set() does."""
-        if not isinstance(self._source, Transaction):
-            return self._source.commit(lambda txn: self.within(txn).delete(key))[1]
-        self._atomically(lambda own, txn: txn.delete(own._existing(key).key))
+        stored = self._stored(key)
+
+        def remove(txn: Transaction) -> None:
+            if not stored or (record := txn.get(stored)) is None or _lock_keys.is_lock(record):
+                raise KeyError(key)
+            txn.delete(stored)
+
+        if not isinstance(source := self._source, Transaction):
+            return transact(source, remove, ATTEMPTS)[1]
+        source._atomically(functools.partial(remove, source))
         return None
 
     def pop(self, key: str, default: Any = MISSING) -> Any:

@@ -108,10 +108,12 @@ def to_int(value: object, name: str) -> int:
     return operator.index(value)
 
 
-def lease_id(lease: SupportsIndex | None) -> int:
-    """Of a Lease or an id; 0 for None."""
-    if lease is None:
-        return 0
+def refuse_large(value: object, name: str) -> None:
+    raise errors.InvalidArgumentError(f"{name} must fit into 64 bits, not {value}")
+
+
+def lease_id(lease: SupportsIndex) -> int:
+    """Of a Lease or an id."""
     if isinstance(lease, bool) or not hasattr(lease, "__index__"):
         raise TypeError(f"lease must be a Lease or its id, not {type(lease).__name__}")
     return lease.__index__()

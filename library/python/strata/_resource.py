@@ -4,7 +4,7 @@ from typing import Any
 
 from . import _core, errors
 from ._blocking import Runner, across_processes, directly, interruptibly
-from ._native import Self, address, lib
+from ._native import Self, address, ffi
 
 
 class Resource(_core.Handle):
@@ -23,8 +23,7 @@ class Resource(_core.Handle):
 
     def close(self) -> None:
         """Releases the object. May be called again."""
-        self._closed = True
-        lib.strata_free(self._owned)  # the library ignores the collector's second free
+        self._free()
 
     def __enter__(self) -> Self:
         return self
@@ -35,3 +34,14 @@ class Resource(_core.Handle):
 
     def __reduce__(self) -> str:
         raise TypeError(f"a strata.{type(self).__name__} cannot be pickled or copied")
+
+
+class Part(Resource):
+    """A resource of a store whose handle _core has created, and frees."""
+
+    _ctype: str
+    _store: Resource  # the collector would close it
+
+    @property
+    def _owned(self) -> Any:
+        return ffi.cast(self._ctype, self._address())

@@ -1,30 +1,32 @@
 """Transactions that read, decide and write. The library validates them, and decides whose turn it is."""
 import contextlib
 import functools
-import inspect
 import sys
 import threading
+import time
+import types
 from collections.abc import Callable, Generator, Iterable
-from typing import TYPE_CHECKING, Any, Protocol, SupportsIndex
+from typing import TYPE_CHECKING, Protocol, SupportsIndex
 
 from . import _attempts, _core, errors
 from ._blocking import T, gevent_hub, in_slices
 from ._identity import same_store
 from ._iterators import Iterator
 from ._keys import Scan
-from ._native import Bytes, address, c_bytes, check, ffi, integer, lib, output, owned, to_int
-from ._operations import Compare, Delete, Operation, Put, Range, to_flags
-from ._resource import Resource
-from ._responses import _records, many_records
+from ._native import Bytes, Self, address, c_bytes, check, ffi, lib, output, to_int
+from ._operations import Compare, to_flags
+from ._resource import Part
+from ._responses import many_records
 from ._results import Record
 from ._times import Moment
 from ._undo import ANYONE, Revert, RevertResult
-from ._units import Duration, Size, ttl_milliseconds
+from ._units import Duration, Size
 
 if TYPE_CHECKING:
     from ._db import Db
 
 ATTEMPTS = 1000
+_COMMITTED, _WAITING = lib.STRATA_COMMITTED, lib.STRATA_WAITING
 
 
 class Fence(Protocol):
@@ -49,32 +51,28 @@ class TransactionIterator(Iterator):
         return self._store._read(call)
 
 
-class Transaction(Resource):
+class Transaction(_core.Transaction, Part):
     """What the function of Db.transact gets. It reads one revision and its own writes, which are buffered."""
 
+    _ctype = "strata_transaction*"
     _iterator_type = TransactionIterator  # for _core
+    _store: "Db"
+    _past_attempts: frozenset[int] = frozenset()
 
-    def __init__(self, store: "Db", attempts: int, exclusive: bool = False) -> None:
-        if to_int(attempts, "attempts") < 1:
-            raise errors.InvalidArgumentError(f"attempts must be at least 1, not {attempts}")
-        if exclusive:
-            handle = store._run(
-                lambda: owned("strata_transaction", lib.strata_transaction_new_exclusive, store._handle))
-        else:
-            handle = owned("strata_transaction", lib.strata_transaction_new, store._handle, min(attempts, 2**31 - 1))
-        super().__init__(handle, store._run)
-        self._store = store
-        self._prefix = store._prefix
-        self._outdated = False  # a compaction has overtaken this attempt
-        self._mutex = threading.RLock()  # held for a whole call, such as a mapping's read and write
-        self._attempt = 0
-        self._revision: int | None = None  # that its commit has made
-        self._past_attempts: set[int] = set()
+    def __init__(self, store: "Db") -> None:
+        self._store, self._run = store, store._run
+
+    def _begin(self, attempts: int, exclusive: bool = False) -> Self:
+        if attempts is not ATTEMPTS:
+            if to_int(attempts, "attempts") < 1:
+                raise errors.InvalidArgumentError(f"attempts must be at least 1, not {attempts}")
+            attempts = min(attempts, 2**31 - 1)
+        self._open(self._store, attempts, exclusive)
+        return self
 
     def get(self, key: Bytes) -> Record | None:
         """Returns the key's record, or None. A record that this transaction has put has no revisions yet."""
-        read = Operation({"type": lib.STRATA_RANGE, "key": c_bytes(key, "key")})  # cheaper than Range(key)
-        return next(iter(self._range(read)), None)
+        return self._get(key)
 
     def get_many(self, keys: Iterable[Bytes]) -> list[Record | None]:
         """Like a get() for each key; see Db.get_many."""
@@ -86,7 +84,7 @@ class Transaction(Resource):
     def range(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None, limit: int = 0,
               reverse: bool = False) -> list[Record]:
         """Reads a range. Adding, changing or deleting one of its keys, up to `limit`, is a conflict."""
-        return self._range(Range(prefix=prefix, begin=begin, end=end, limit=limit, reverse=reverse))
+        return self._range(None, prefix, begin, end, limit, reverse)
 
     def iterator(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
                  reverse: bool = False, keys_only: bool = False) -> Iterator:
@@ -98,19 +96,16 @@ class Transaction(Resource):
     def put(self, key: Bytes, value: Bytes, *, lease: SupportsIndex | None = None, ttl: Duration | None = None,
             keep_lease: bool = False) -> None:
         """With keep_lease, the key must exist, and keeps its lease and its deadline."""
-        self._buffer(Put(key, value, lease=lease, ttl=ttl, keep_lease=keep_lease))
+        self._put(key, value, lease, ttl, keep_lease)
 
     def delete(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
                end: Bytes | None = None) -> None:
         """Deletes a key or a range."""
-        self._buffer(Delete(key, prefix=prefix, begin=begin, end=end))
+        self._delete(key, prefix, begin, end)
 
     def increment(self, key: Bytes, by: int = 1, *, ttl: Duration | None = None) -> int:
         """Like Db.increment."""
-        if not -2**63 <= to_int(by, "by") < 2**63:
-            raise errors.InvalidArgumentError(f"by must fit into 64 bits, not {by}")
-        arguments = c_bytes(key, "key"), by, ttl_milliseconds(ttl)
-        return self._read(lambda: integer(lib.strata_transaction_increment, self._handle, *arguments))
+        return self._increment(key, by, ttl)
 
     def revert(self, revision: int | None = None, *, made_by: str = ANYONE, user: str = ANYONE,
                after: int | Moment = 0, until: int | Moment = 0, prefix: Bytes | None = None,
@@ -134,36 +129,45 @@ class Transaction(Resource):
                 raise TypeError(f"condition must be a Compare, Lock or Election, not {type(condition).__name__}")
             key = self._local(condition, condition._store, condition._stored_key)
             condition = Compare(key, "create_revision", "==", condition.token)
-        check(lib.strata_transaction_require(self._handle, ffi.new("strata_compare*", condition._fields)))
+        compare = ffi.from_buffer("strata_compare*", condition._condition[0])
+        check(lib.strata_transaction_require(self._handle, compare))
 
     def _clear(self, prefix: bytes) -> None:
         keys = c_bytes(prefix, "prefix")
         self._read(lambda: check(lib.strata_transaction_clear(self._handle, keys)))
 
+    def _guard(self) -> contextlib.AbstractContextManager[object]:
+        """Returns the mutex that is held for a whole call, such as a mapping's read and write.
+
+        A transaction that makes only single calls needs none, and _core takes it once it exists.
+        """
+        self._guarded = True
+        while self._unguarded_calls:  # of other threads
+            time.sleep(0)
+        mutex: contextlib.AbstractContextManager[object] = self.__dict__.setdefault("_mutex", threading.RLock())
+        return mutex
+
     def _atomically(self, call: Callable[[], T]) -> T:
-        with self._mutex:
+        with self._guard():
             if (_attempts.current.get() & ~_attempts.OUTSIDE) in self._past_attempts:
                 raise errors.ClosedError("the transaction's function has returned; await its tasks before that")
             return call()
 
-    def _begin_attempt(self) -> int:
-        self._attempt = output("uint64_t", lib.strata_transaction_attempt, self._handle)
-        return self._attempt
-
     def _end_attempt(self) -> None:
         """A task that the function has left behind must not write half of a call, or into the next attempt."""
-        with self._mutex:
-            self._past_attempts.add(self._attempt)
+        with self._guard():
+            self._past_attempts |= {self._attempt}
 
     def _local(self, user: object, store: "Db", stored_key: bytes) -> bytes:
         if not same_store(self._store, store):
             raise errors.InvalidArgumentError(
                 f"{user!r} belongs to another store than the transaction; a transaction cannot span two stores")
-        if not stored_key.startswith(self._prefix):
+        prefix = self._store._prefix
+        if not stored_key.startswith(prefix):
             raise errors.InvalidArgumentError(
-                f"{stored_key!r} is outside the transaction's prefix {self._prefix!r}; "
+                f"{stored_key!r} is outside the transaction's prefix {prefix!r}; "
                 "call transact() on a Db that contains both")
-        return stored_key[len(self._prefix):]
+        return stored_key[len(prefix):]
 
     def _read(self, call: Callable[[], T]) -> T:
         try:
@@ -172,28 +176,13 @@ class Transaction(Resource):
             self._outdated = True
             raise
 
-    def _range(self, read: Operation) -> list[Record]:
-        return _records(self._read(
-            lambda: owned("strata_result", lib.strata_transaction_execute, self._handle, read._to_c())))
-
-    def _buffer(self, write: Operation) -> None:
-        self._atomically(lambda: check(lib.strata_transaction_execute(self._handle, write._to_c(), ffi.NULL)))
-
-    def _commit(self, milliseconds: int = 0) -> Any:
-        self._outdated = False
-        commit = ffi.new("strata_commit*")
-        check(lib.strata_transaction_commit(self._handle, milliseconds, commit))
-        if commit.state == lib.STRATA_COMMITTED:
-            self._revision = integer(lib.strata_transaction_revision, self._handle) or None
-        return commit
-
-    def _commit_in_turn(self, milliseconds: int) -> Any:
+    def _commit_in_turn(self, milliseconds: int = 0) -> tuple[int, int, int] | None:
         commit = self._commit(milliseconds)
-        return None if commit.state == lib.STRATA_WAITING else commit
+        return None if commit[0] == _WAITING else commit
 
 
 def refuse_coroutine(result: T) -> T:
-    if inspect.iscoroutine(result):
+    if isinstance(result, types.CoroutineType):
         result.close()
         raise TypeError("for a coroutine function, open the store with strata.aio")
     return result
@@ -211,10 +200,14 @@ def refuse_gevent() -> None:
 def exclusively(store: "Db") -> Generator[Transaction, None, None]:
     refuse_gevent()
     _attempts.refuse_if_held("begin another one")
-    with Transaction(store, 1, exclusive=True) as txn:
+    txn = Transaction(store)
+    try:  # after a KeyboardInterrupt, the traceback would keep it open
+        txn._begin(1, exclusive=True)
         with _attempts.holding_thread(txn._begin_attempt()):
             yield txn
         txn._commit()
+    finally:
+        txn._free()
 
 
 def transact(store: "Db", function: Callable[[Transaction], T], attempts: int,
@@ -223,23 +216,24 @@ def transact(store: "Db", function: Callable[[Transaction], T], attempts: int,
     if exclusive:
         with exclusively(store) as txn:
             result = refuse_coroutine(function(txn))
-        return result, txn._revision or 0
-    txn = Transaction(store, attempts)
+        return result, txn._written
+    txn = Transaction(store)._begin(attempts)
     try:
         while True:
             attempt = txn._begin_attempt()
             try:
-                result = _attempts.run_as(attempt, lambda: function(txn))
+                result = _attempts.run_as(attempt, functools.partial(function, txn))
             except Exception:
                 if not txn._outdated:
                     raise
             else:
                 refuse_coroutine(result)
-            commit = txn._run(functools.partial(txn._commit_in_turn, 0)) or in_slices(txn._commit_in_turn, None)
+            commit = txn._run(txn._commit_in_turn) or in_slices(txn._commit_in_turn, None)
             assert commit is not None
-            if commit.state == lib.STRATA_COMMITTED:
-                txn.close()
-                return result, commit.revision
+            state, revision, _ = commit
+            if state == _COMMITTED:
+                txn._free()
+                return result, revision
     finally:
         if not txn._closed:
             txn._run(txn.close)  # may give up a lease

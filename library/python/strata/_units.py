@@ -36,9 +36,9 @@ def ttl_seconds(value: Duration, name: str = "ttl") -> float:
     return ttl
 
 
-def ttl_milliseconds(value: Duration | None, name: str = "ttl") -> int:
-    """Like ttl_seconds(), rounded up; 0 for None."""
-    return 0 if value is None else max(1, math.ceil(round(1000 * ttl_seconds(value, name), 6)))
+def ttl_milliseconds(value: Duration) -> int:
+    """Like ttl_seconds(), rounded up."""
+    return max(1, math.ceil(round(1000 * ttl_seconds(value, "ttl"), 6)))
 
 
 def to_size(value: Size, name: str) -> int:

@@ -3,20 +3,21 @@ import abc
 import datetime
 import itertools
 from collections.abc import Callable, Generator, Iterable
-from typing import Any, cast
 
 from . import _core
-from ._blocking import Runner
 from ._iterators import Iterator
 from ._keep import HistoryGap, list_gaps
-from ._native import Bytes, c_bytes, check, ffi, integer, lib, owned
-from ._operations import Operation, Range, SortField
-from ._resource import Resource
-from ._responses import many_records, to_response
-from ._results import RangeResult, Record, Response
+from ._native import Bytes, c_bytes, check, ffi, lib
+from ._operations import SORT_FIELDS, SortField
+from ._resource import Part, Resource
+from ._responses import many_records
+from ._results import RangeResult, Record
 from ._times import from_microseconds
 
 _DEADLINES_PER_CALL = 512
+
+# The kinds of view. The first two are bits, and without them the view is of a revision, and whole.
+AT_TIME, PARTIAL, LOCAL = 1, 2, 4
 
 
 class Reader(Resource, abc.ABC):
@@ -24,13 +25,13 @@ class Reader(Resource, abc.ABC):
 
     _iterator_type = Iterator  # for iterator(), which is in _core
 
-    def __init__(self, handle: Any, run: Runner, execute: Any) -> None:
-        super().__init__(handle, run)
-        self._c_execute = execute
-
     @abc.abstractmethod
     def get(self, key: Bytes) -> Record | None:
         """Returns the key's record, or None if it does not exist."""
+
+    @abc.abstractmethod
+    def _range(self, key: None, prefix: Bytes, begin: Bytes | None, end: Bytes | None, limit: int, reverse: bool,
+               revision: int, sort_by: int, keys_only: bool, count_only: bool, uncounted: bool, /) -> RangeResult: ...
 
     def __contains__(self, key: Bytes) -> bool:
         return self.get(key) is not None
@@ -43,29 +44,22 @@ class Reader(Resource, abc.ABC):
         With `uncounted`, the result's count may be wrong. At a revision that only a rule keeps, a count reads the
         whole range, whatever the limit is.
         """
-        return cast(RangeResult, self._read_range(Range(
-            prefix=prefix, begin=begin, end=end, revision=revision, limit=limit, reverse=reverse, sort_by=sort_by,
-            keys_only=keys_only, count_only=count_only, uncounted=uncounted), revision))
-
-    def _read_range(self, operation: Operation, revision: int) -> Response:
-        return self._execute(operation)
+        return self._range(None, prefix, begin, end, limit, reverse, revision, SORT_FIELDS[sort_by], keys_only,
+                           count_only, uncounted)
 
     def _dispatch(self, method: str, *arguments: object) -> object:
         call: Callable[..., object] = getattr(self, method)
         return self._run(lambda: call(*arguments))
 
-    def _execute(self, operation: Operation) -> Response:
-        return to_response(self._run(
-            lambda: owned("strata_result", self._c_execute, self._handle, operation._to_c())))
 
-
-class View(_core.View, Reader):
+class View(_core.View, Reader, Part):
     """The store at one revision. In an embedded store it stays readable after a compaction."""
 
-    def __init__(self, handle: Any, store: Reader) -> None:
-        super().__init__(handle, store._run, lib.strata_view_range)
-        self._store = store  # the collector would close it
-        self.revision = integer(lib.strata_view_revision, handle)
+    _ctype = "strata_view*"
+
+    def __init__(self, store: Reader, kind: int, point: object) -> None:
+        self._store, self._run = store, store._run
+        self._open(store, kind, point)
 
     def get_many(self, keys: Iterable[Bytes]) -> list[Record | None]:
         """Like Db.get_many."""

@@ -1,5 +1,6 @@
 """The compiled part of the Python module: arguments, reused records, reference counts and threads."""
 import concurrent.futures
+import copy
 import dataclasses
 import gc
 import inspect
@@ -8,7 +9,7 @@ import pickle
 import signal
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import stores  # sets sys.path
 
@@ -65,7 +66,7 @@ class CoreTest(stores.Case):
         first = db.put(value=memoryview(b"v-w")[::2], key=b"k", lease=lease, previous=0, sync=1).revision
         self.assertEqual((b"k", b"vw", first, first, 1, lease.id), db.get(revision=first, key=bytearray(b"k")))
         self.assertEqual("(key, *, revision=0, at=None)", str(inspect.signature(db.get)))
-        self.assertRaises(OverflowError, db.get, b"k", revision=1 << 63)
+        self.assertRaisesRegex(OverflowError, "revision must fit", db.get, b"k", revision=1 << 63)
         self.assertRaises(OverflowError, db.put, b"k", b"", lease=1 << 63)
         for message, call in {
             "missing .* 'value'": lambda: db.put(b"k"),
@@ -78,6 +79,44 @@ class CoreTest(stores.Case):
         }.items():
             self.assertRaisesRegex(TypeError, message, call)
 
+    def test_an_operation_keeps_its_bytes(self) -> None:
+        def nested(key: bytearray) -> strata.Txn:
+            when = [strata.Compare(None, "VALUE", "!=", key * 2, prefix=key[:5])]
+            return strata.Txn(iter(when), [strata.Txn(then=[strata.Put(key, key * 3), strata.Range(prefix=key[:5])])])
+
+        self.db.put(b"0" * 5, b"")
+        operations = [copy.copy(nested(bytearray(b"%0100d" % number))) for number in range(100)]
+        gc.collect()
+        for number, operation in enumerate(operations):
+            key = b"%0100d" % number
+            self.assertEqual((key, key * 3), self.db.execute(operation).responses[0].responses[1][-1][:2])
+
+    def test_an_operation_cannot_be_pickled(self) -> None:
+        for holds_pointers in strata.Put(b"k", b"v"), strata.Txn(), strata.Compare(b"k", "version", "==", 0):
+            self.assertRaises(TypeError, pickle.dumps, holds_pointers)
+
+    def test_a_generator_of_keys_may_reuse_its_buffer(self) -> None:
+        expected, buffer = self.fill(3), bytearray(5)
+
+        def keys() -> Iterator[bytearray]:
+            for record in expected:
+                buffer[:] = record.key
+                yield buffer
+
+        self.assertEqual(expected, self.db.get_many(keys()))
+
+    def test_threads_of_a_transaction_lose_no_increment(self) -> None:
+        def add(txn: strata.Transaction) -> None:
+            other = pool.submit(lambda: [txn.increment(b"n") for _ in range(20)])
+            for _ in range(20):
+                self.db.mapping().within(txn).increment("n")
+            other.result()
+
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            for _ in range(100):
+                self.db.transact(add)
+        self.assertEqual(b"4000", self.db.get(b"n").value)
+
     def test_no_object_leaks(self) -> None:
         db = self.db
         self.fill(300)
@@ -89,6 +128,14 @@ class CoreTest(stores.Case):
                 db.write(strata.Batch().put(key, key + key))
                 db.view().get(db.get(key).key)
                 list(itertools.islice(db.iterator().seek(key), 20))
+                with db.view() as view, db.batch() as batch:
+                    batch.delete(view.range(begin=key, limit=3)[0].key + b"+")
+                db.transact(lambda txn: txn.put(b"t", txn.get(key).value + txn.range(prefix=key)[0].key))
+                db.txn([strata.Compare(key, "value", "!=", bytearray(key))],
+                       [strata.Txn(then=[strata.Delete(prefix=b"t", previous=True), strata.Range(key)])])
+                db.delete(b"%d" % db.increment(b"sum"))
+                db.history(key, limit=2)
+                self.assertRaises(TypeError, strata.Compare, key, "value", "==", number)
                 self.assertRaises(strata.OutOfRangeError, db.get, key, revision=10**9 + number)
                 self.assertRaises(TypeError, db.put, key, "text")
             gc.collect()

@@ -73,6 +73,18 @@ class BlockingTest(stores.Case):
             txn.put(b"k", b"%d" % other.increment(b"n"))
         self.assertEqual(b"1", self.db.get(b"k").value)
 
+    def test_an_interrupt_just_after_it_has_begun_ends_it(self):
+        def interrupt(frame, event, function):
+            if event == "c_return" and function.__name__ == "_open":
+                raise KeyboardInterrupt
+
+        self.addCleanup(sys.setprofile, None)
+        sys.setprofile(interrupt)
+        try:
+            self.db.transact(self.fail, exclusive=True)
+        except KeyboardInterrupt:  # whose traceback holds the transaction
+            self.assertEqual(2, self.pool.submit(self.db.put, b"k", b"v").result(stores.PATIENCE).revision)
+
     def test_a_signal_ends_the_wait_for_it(self):
         held, done, waiting = threading.Event(), threading.Event(), False
 
@@ -100,6 +112,29 @@ class BlockingTest(stores.Case):
             self.assertFalse(holder.done())
         done.set()
         self.assertEqual(1, self.db.transact(lambda txn: txn.increment(b"n"), exclusive=True))
+
+    def test_a_signal_ends_the_wait_of_an_increment_for_its_turn(self):
+        held, done = threading.Event(), threading.Event()
+
+        def hold_the_turn(txn):
+            seen = txn.increment(b"n")
+            if seen == 1:
+                with strata.outside_transaction():
+                    self.db.put(b"n", b"10")  # the conflict gives the next attempt the turn
+            else:
+                held.set()
+                done.wait(stores.PATIENCE)
+
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, signal.default_int_handler))
+        self.addCleanup(done.set)
+        holder = self.pool.submit(self.db.transact, hold_the_turn)
+        held.wait(stores.PATIENCE)
+        with self.assertRaises(KeyboardInterrupt):
+            signal.setitimer(signal.ITIMER_REAL, 0.05)
+            self.db.increment(b"n", 100)
+        done.set()
+        holder.result()
+        self.assertEqual(b"11", self.db.get(b"n").value)
 
     def test_greenlets_are_refused(self):
         self.assertEqual("FailedPreconditionError\nUnimplementedError\n", self.run_program("""if True:

@@ -512,6 +512,24 @@ class OneStoreTest(stores.Case):
         self.assertRaisesRegex(TypeError, "key 7 ", counts.modify, "k", lambda old: [old[0] | {7: 1}])
         self.assertEqual([{"7": 1}], counts.modify("k", lambda old: old))
 
+    def test_greenlets_of_a_transaction_lose_no_increment(self):
+        program = """if True:
+            from gevent import monkey
+            monkey.patch_all()
+            import gevent, strata
+            gevent.sleep(0)
+            def add(txn):
+                calls = (txn.increment, b"n"), (db.mapping().within(txn).increment, "n")
+                gevent.joinall([gevent.spawn(*call) for call in calls], raise_error=True)
+            with strata.open("greenlets", shared=True, durability="none") as db:
+                for _ in range(100):
+                    db.transact(add)
+                print(db.mapping()["n"])
+            """
+        self.assertEqual(b"200\n", subprocess.check_output(
+            [sys.executable, "-B", "-c", program], env={"PYTHONPATH": stores.PACKAGE_PATH}, cwd=self.folder,
+            timeout=stores.PATIENCE))
+
     def test_another_greenlets_write_is_not_the_functions(self):
         program = """if True:
             import gevent, gevent.queue, strata
