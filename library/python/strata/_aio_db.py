@@ -15,11 +15,12 @@ from typing import Any, Concatenate, ParamSpec, cast
 from . import _attempts, _db, _lease, _load, _lock, _member, _view, errors
 from ._aio_mapping import Mapping
 from ._aio_opening import Opening
+from ._aio_pace import QUICK_IN_A_ROW, READS_PER_TURN, SLOW_SECONDS
 from ._aio_recipes import Election, Lock, Transaction, acquire, exclusively, transact
 from ._aio_streams import Changes, Diff, Iterator, Poller, Watch
 from ._aio_workers import Threads
 from ._batch import Batch
-from ._blocking import T
+from ._blocking import T, directly
 from ._mapping import Codec
 from ._member import Leadership
 from ._native import Bytes, Self, Timeout, lib, to_bytes, to_seconds
@@ -35,6 +36,7 @@ Pairs = _load.Pairs | AsyncIterable[_load.Pair]
 
 # A long wait returns its thread after this time, so that it can be canceled, and others get a turn.
 _SLICE_SECONDS = 0.5
+_SHORT_RANGE = 10  # records, whose values may be large
 
 
 def _frozen(value: object) -> object:
@@ -61,6 +63,37 @@ def _coroutine(method: Callable[Concatenate[Any, P], T],
     return call
 
 
+def _short_read(method: Callable[Concatenate[Any, P], T], is_short: Callable[[dict[str, Any]], bool] = operator.not_
+                ) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
+    """The same for a read that may run on the event loop. `is_short` gets the keyword arguments."""
+    @functools.wraps(method)
+    async def call(self: "_Reader", /, *arguments: P.args, **keywords: P.kwargs) -> T:
+        pace = self._pace
+        if pace is None or pace.pauses or not is_short(keywords):
+            return await self._threads.reads.run(_bind(method, self._blocking, *arguments, **keywords))
+        pace.turn -= 1
+        if pace.wary or pace.turn <= 0:
+            read: Callable[[], T] = _bind(pace.probe, _bind(method, self._blocking, *arguments, **keywords))
+            pace.turn = READS_PER_TURN
+            if not pace.wary:
+                await asyncio.sleep(0)
+            return await self._threads.reads.run(read) if pace.wary or pace.pauses else read()
+        start = pace.clock()
+        try:
+            return method(self._blocking, *arguments, **keywords)
+        finally:
+            if pace.clock() - start > SLOW_SECONDS:
+                pace.wary = QUICK_IN_A_ROW
+
+    return call
+
+
+def _is_short_range(keywords: dict[str, Any]) -> bool:
+    """A sort, and a count in the past, may read the whole range."""
+    limit = keywords.get("limit")
+    return type(limit) is int and 0 < limit <= _SHORT_RANGE and "sort_by" not in keywords and "revision" not in keywords
+
+
 _READ = operator.attrgetter("reads.run")
 _WRITE = operator.attrgetter("write")
 _MAINTAIN = operator.attrgetter("maintenance.run")
@@ -85,12 +118,13 @@ class _Reader:
     def __init__(self, blocking: _db.Db | _view.View, threads: Threads) -> None:
         self._blocking = blocking
         self._threads = threads
-
-    range = _coroutine(_view.Reader.range, _READ)
+        self._pace = threads.pace if blocking._run is directly else None
 
     async def contains(self, key: Bytes) -> bool:
         """The blocking module's `key in db`."""
-        return await self._threads.reads.run(_bind(self._blocking.__contains__, key))
+        return await self._contains(key)
+
+    _contains = _short_read(_view.Reader.__contains__)
 
     def iterator(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
                  revision: int = 0, reverse: bool = False, keys_only: bool = False,
@@ -121,7 +155,8 @@ class View(_Reader):
         super().__init__(blocking, threads)
         self.revision = blocking.revision
 
-    get = _coroutine(_view.View.get, _READ)
+    get = _short_read(_view.View.get)
+    range = _coroutine(_view.Reader.range, _READ)
     get_many = _coroutine(_view.View.get_many, _READ)
     gaps = _coroutine(_view.View.gaps, _READ)
 
@@ -195,7 +230,8 @@ class Db(_Reader):
                 self._poller.close()
         return self._poller
 
-    get = _coroutine(_db.Db.get, _READ)
+    get = _short_read(_db.Db.get)
+    range = _short_read(_view.Reader.range, _is_short_range)
     get_many = _coroutine(_db.Db.get_many, _READ)
     get_with_deadline = _coroutine(_db.Db.get_with_deadline, _READ)
     deadlines = _coroutine(_db.Db.deadlines, _READ)

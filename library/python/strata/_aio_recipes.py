@@ -135,7 +135,7 @@ async def exclusively(db: "Db") -> AsyncGenerator[Transaction, None]:
     _transaction.refuse_gevent()
     threads.refuse_if_held("begin another one")
     await threads.await_turn()
-    with await threads.exclusive_begins.run(
+    with threads.pace.paused(), await threads.exclusive_begins.run(
             lambda: _transaction.Transaction(db._blocking)._begin(1, exclusive=True),
             lambda begun: begun.when_done(_end_turn)) as txn:
         with threads.holding_task(txn._begin_attempt()):

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, Generic
 
 from . import _attempts, errors
+from ._aio_pace import Pace
 from ._blocking import T, start_thread
 
 _UNDO_WAIT_SECONDS = 1
@@ -188,6 +189,7 @@ class Threads:
 
     def __init__(self) -> None:
         self.reads = Workers(8)
+        self.pace = Pace()
         self.local_reads = Workers(4)
         self.writes = Workers(32)  # concurrent writes share a sync
         self.watches = Workers(2)  # these calls never wait for the network

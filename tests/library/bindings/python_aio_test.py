@@ -3,6 +3,7 @@ import asyncio
 import contextlib
 import gc
 import inspect
+import itertools
 import os
 import pathlib
 import random
@@ -188,6 +189,36 @@ class LoopTest(Case):
                 await cancel(call)
         for error in await asyncio.gather(*calls[1::2], return_exceptions=True):
             self.assertIsInstance(error, strata.ClosedError)
+
+    async def test_short_reads_run_on_the_loop_while_they_are_quick(self) -> None:
+        async def waits(call: Callable[[], Any], times: int) -> int:
+            """How many of the calls let the loop run."""
+            count = 0
+            for _ in range(times):
+                ran: list[None] = []
+                asyncio.get_running_loop().call_soon(ran.append, None)
+                self.assertTrue(await call())
+                count += len(ran)
+            return count
+
+        async with aio.open(self.folder / "shared", shared=True) as shared:
+            for db in self.db, shared:
+                await db.put(b"k", b"v")
+                db._threads.pace.clock = db._threads.pace.effort = lambda: 0
+            self.assertEqual(96, await waits(lambda: shared.get(b"k"), 96))
+        db = self.db
+        self.assertEqual(32, await waits(lambda: db.get(b"k"), 32))
+        view = await db.view()
+        for call in (lambda: db.get(b"k"), lambda: db.contains(b"k"), lambda: db.range(limit=10),
+                     lambda: view.get(b"k")):
+            self.assertEqual(2, await waits(call, 64))
+        for call in (db.range, lambda: db.range(limit=11), lambda: db.range(limit=1, sort_by="value"),
+                     lambda: db.range(limit=1, revision=2), lambda: db.get(b"k", revision=2)):
+            self.assertEqual(8, await waits(call, 8))
+        async with db.exclusive():  # a read may wait for its end
+            self.assertEqual(64, await waits(lambda: db.get(b"k"), 64))
+        db._threads.pace.clock = db._threads.pace.effort = itertools.count(step=0.001).__next__  # a cold disk
+        self.assertEqual(63, await waits(lambda: db.get(b"k"), 64))
 
     async def test_a_canceled_write_does_not_overwrite_a_later_one(self) -> None:
         started, release = threading.Event(), threading.Event()
