@@ -2,6 +2,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <new>
 #include <optional>
 #include <sstream>
 #include <utility>
@@ -9,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/format.h"
+#include "base/shortage.h"
 #include "base/strings.h"
 #include "cmd/history/suggest.h"
 #include "cmd/utl/common/output.h"
@@ -20,6 +22,7 @@
 #include "cmd/utl/readers/kept_rows.h"
 #include "cmd/utl/readers/live_store.h"
 #include "engine/errors.h"
+#include "node/common/layout.h"
 
 namespace strata::utl {
 namespace {
@@ -48,8 +51,8 @@ struct KeyState {
   std::string value;  // only for get
 };
 
-// The db file, which may be damaged; or, if Strata has that open or its log has
-// more, the current state of its directory. Exactly one is set.
+// The db file, which may be damaged; or the current state of its directory.
+// Exactly one is set.
 struct KeySource {
   std::unique_ptr<DbReader> file = nullptr;
   std::shared_ptr<const node::ReadOnlyStore> live = nullptr;
@@ -57,6 +60,7 @@ struct KeySource {
   Status Finish() const { return live ? live->CheckIntact() : file->Finish(); }
 };
 
+// Chooses the file, unless Strata has that open or its log has more.
 StatusOr<KeySource> OpenKeySource(const Context& context,
                                   const LiveTarget& target) {
   ASSIGN_OR_RETURN(const std::string path, DatabasePath(context.env, target));
@@ -119,7 +123,7 @@ class KeysAt {
 
  private:
   static StatusOr<Keys> Walk(DbReader* reader, const KeyRange& range,
-                             int64_t revision, bool with_value) {
+                             int64_t revision, bool with_value) try {
     const Revision compacted = reader->CompactRevision();
     Revision last = std::max(Revision(1), compacted);
     Keys keys;
@@ -133,6 +137,9 @@ class KeysAt {
     });
     RETURN_IF_ERROR(CheckRevision(revision, compacted, last));
     return keys;
+  } catch (const std::bad_alloc&) {
+    return ShortageError("the selected keys do not fit into memory")
+        .WithHint("select fewer with --prefix");
   }
 
   static void Apply(const ChangeRecord& change, bool with_value, Keys* keys) {
@@ -152,6 +159,29 @@ class KeysAt {
     if (with_value) state.value = change.kv.value;
   }
 };
+
+// Reads through the directory's index, if it has one. After any error the walk
+// of the file decides, as that reads around damage and reports its place.
+StatusOr<KeysAt::Keys> ReadKeys(const Context& context,
+                                const KeysArguments& options,
+                                const KeyRange& range, bool with_value,
+                                KeySource* source) {
+  const auto read = [&] {
+    return KeysAt::Read(*source, range, options.revision, options.limit,
+                        with_value);
+  };
+  const std::string directory = DataDirOf(context.env, options.target);
+  if (!directory.empty() && context.env->Exists(node::layout::InMember(
+                                directory, node::layout::kIndex))) {
+    if (auto live = OpenLiveStore(context, options.target); live.ok()) {
+      *source = {.live = *std::move(live)};
+      if (auto keys = read(); keys.ok()) return keys;
+      *source = {};
+    }
+  }
+  ASSIGN_OR_RETURN(*source, OpenKeySource(context, options.target));
+  return read();
+}
 
 Json LeaseCell(LeaseId lease) {
   if (lease == LeaseId()) return nullptr;
@@ -177,12 +207,12 @@ Status FinishKeys(const Context& context, const KeysArguments& options,
 }
 
 Status ListKeys(const Context& context, const KeysArguments& options) {
-  ASSIGN_OR_RETURN(auto source, OpenKeySource(context, options.target));
+  KeySource source;
   const std::string begin = std::max(options.prefix, options.from);
   const std::string end = PrefixEnd(options.prefix);
-  ASSIGN_OR_RETURN(const KeysAt::Keys keys,
-                   KeysAt::Read(source, {begin, end}, options.revision,
-                                options.limit, /*with_value=*/false));
+  ASSIGN_OR_RETURN(
+      const KeysAt::Keys keys,
+      ReadKeys(context, options, {begin, end}, /*with_value=*/false, &source));
   Rows rows(context, {{"key", 32},
                       {"create_revision", 15},
                       {"mod_revision", 12},
@@ -239,10 +269,10 @@ Status GetKeyAt(const Context& context, const KeysArguments& options) {
 
 Status GetKey(const Context& context, const KeysArguments& options) {
   if (options.at.given()) return GetKeyAt(context, options);
-  ASSIGN_OR_RETURN(auto source, OpenKeySource(context, options.target));
+  KeySource source;
   ASSIGN_OR_RETURN(const KeysAt::Keys keys,
-                   KeysAt::Read(source, {.key = options.key}, options.revision,
-                                /*limit=*/0, /*with_value=*/true));
+                   ReadKeys(context, options, {.key = options.key},
+                            /*with_value=*/true, &source));
   PrintValues(context, keys);
   return FinishKeys(context, options, std::move(source),
                     KeyBounds::OfKey(options.key), !keys.empty(),

@@ -185,6 +185,21 @@ class UtlTest(unittest.TestCase):
                 member.must("put", "a", "2")
                 member.stop()
 
+    @unittest.skipIf(b"san_init" in pathlib.Path(STRATAUTL).read_bytes(), "a sanitizer reserves terabytes")
+    def test_a_page_of_keys_needs_no_memory_for_the_others(self):
+        rows = self.root / "rows.csv"
+        rows.write_text("key,value\n" + "".join(f"{number:06},v\n" for number in range(800_000)))
+        self.must("db", "import", rows, "--data-dir", self.data, "--create")
+
+        def first_keys(target):
+            return subprocess.run(["prlimit", f"--data={64 << 20}", STRATAUTL, "db", "keys", "--limit=2", "-w", "json",
+                                   target], capture_output=True, text=True, timeout=60)
+
+        self.assertEqual(["000000", "000001"], [text(row["key"]) for row in lines(first_keys(self.data))])
+        without_index = first_keys(database(self.data))
+        self.assertEqual(1, without_index.returncode)
+        self.assertIn("the selected keys do not fit into memory", without_index.stderr)
+
     def test_a_running_member_is_read(self):
         with Server(STRATAD, self.data) as member:
             for value in ("1", "2"):
