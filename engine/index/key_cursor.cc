@@ -9,6 +9,8 @@ namespace {
 
 // Fewer deleted keys are quicker to step over than to skip.
 constexpr uint64_t kSkipKeys = 32;
+// A head is remembered, or extended, after this many steps.
+constexpr uint64_t kRememberedSteps = 8;
 
 }  // namespace
 
@@ -32,10 +34,37 @@ Status KeyCursor::Resolve() {
 Status KeyCursor::Seek(std::string_view key) {
   missing_ = 0;
   RETURN_IF_ERROR(merged_.Seek(key));
-  return Resolve();
+  RETURN_IF_ERROR(Resolve());
+  in_head_ = remembers_ && record_ == nullptr;
+  head_steps_ = 0;
+  return Status::Ok();
 }
 
 Status KeyCursor::NextAfterMissing() {
+  return in_head_ ? NextInHead() : PassMissing();
+}
+
+Status KeyCursor::NextInHead() {
+  EmptyStretches* const stretches = index_.empty_stretches();
+  const bool first = head_steps_++ == 0;
+  if (first && stretches->Find(key(), at_, &head_begin_, &head_end_)) {
+    RETURN_IF_ERROR(merged_.Seek(head_end_));
+    RETURN_IF_ERROR(Resolve());
+  } else {
+    if (first) head_begin_ = key();
+    RETURN_IF_ERROR(PassMissing());
+  }
+  in_head_ = record_ == nullptr;
+  // The caller may stop before the head ends.
+  if (Valid() && head_steps_ >= kRememberedSteps &&
+      (!in_head_ || std::has_single_bit(head_steps_)) &&
+      at_ >= EndOf(index_.newest())) {
+    stretches->Remember(head_begin_, key(), index_.newest());
+  }
+  return Status::Ok();
+}
+
+Status KeyCursor::PassMissing() {
   // Attempts that skip nothing become rarer.
   const bool skips = missing_ >= kSkipKeys && std::has_single_bit(missing_);
   RETURN_IF_ERROR(skips ? SkipDeleted() : merged_.Next());

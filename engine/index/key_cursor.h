@@ -1,5 +1,7 @@
 #pragma once
 
+#include <string>
+
 #include "engine/index/key_index.h"
 #include "engine/index/merge_cursor.h"
 
@@ -9,7 +11,8 @@ namespace strata::engine {
 // `at`. It also stops at keys that did not exist then, so that each step takes
 // bounded time, but it may skip them: a long stretch of deleted keys, as at the
 // head of a queue, costs a few searches, and a few more for each key in it that
-// was created or deleted after `at`.
+// was created or deleted after `at`. If such a stretch follows a forward Seek,
+// the index remembers it for the next cursor (EmptyStretches).
 //
 // The layers hold every change of a key; this cursor shows one. While it is
 // valid, merged_ has all records of the current key, and record_ is
@@ -30,6 +33,7 @@ class KeyCursor {
       : index_(index),
         at_(at),
         reverse_(reverse),
+        remembers_(!reverse && changed_since == Revision()),
         merged_(index.LayersBetween(changed_since, at.main), reverse,
                 Recency::Changed(changed_since)) {}
 
@@ -64,15 +68,23 @@ class KeyCursor {
  private:
   Status Resolve();
   Status NextAfterMissing();
+  Status NextInHead();
+  Status PassMissing();
   Status SkipDeleted();
 
   const KeyIndex& index_;
   ChangeId at_;
   const bool reverse_;
+  const bool remembers_;
   MergeCursor merged_;
   const KeyRecord* record_ = nullptr;
   KeyRecord rewound_;
   uint64_t missing_ = 0;  // consecutive keys that did not exist
+  // The head is the keys that did not exist, from a Seek on.
+  bool in_head_ = false;
+  uint64_t head_steps_ = 0;
+  std::string head_begin_;
+  std::string head_end_;
 };
 
 }  // namespace strata::engine

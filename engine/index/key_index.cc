@@ -90,6 +90,7 @@ void KeyIndex::Reset(Layers runs, SweepState swept) {
   changes_ = 0;
   split_layers_ = 0;
   swept_ = swept;
+  empty_stretches_ = std::make_unique<EmptyStretches>();
   AddDelta();
 }
 
@@ -138,6 +139,7 @@ template <typename Complete>
     delta_->LackCopiesAbove(*limit);
   }
   if (!complete(previous)) return Status::Ok();
+  if (!change->live_before) empty_stretches_->NotePut(key.key);
   delta_->Add(&place, *change, key.hash);
   newest_ = std::max(newest_, change->newest.id.main);
   ++changes_;
@@ -503,6 +505,7 @@ void KeyIndex::Replace(LayerSpan inputs, std::shared_ptr<const Layer> merged,
 
 void KeyIndex::AddRun(std::shared_ptr<const Layer> run, bool joins) {
   CHECK_EQ(delta_->summary().changes, 0u);
+  empty_stretches_->Clear();
   newest_ = run->summary().last;
   changes_ += run->summary().changes;
   if (joins) {

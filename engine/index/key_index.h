@@ -10,6 +10,7 @@
 
 #include "engine/index/deletion_layer.h"
 #include "engine/index/delta.h"
+#include "engine/index/empty_stretches.h"
 #include "engine/index/layer.h"
 #include "engine/requests.h"
 
@@ -138,6 +139,8 @@ class KeyIndex {
                                                       bool reverse,
                                                       ChangeId at) const;
 
+  EmptyStretches* empty_stretches() const { return empty_stretches_.get(); }
+
   // How many changes were added since Reset.
   uint64_t changes() const { return changes_; }
   // No change is after this revision.
@@ -209,6 +212,7 @@ class KeyIndex {
   uint64_t changes_ = 0;
   Revision newest_;
   SweepState swept_;
+  std::unique_ptr<EmptyStretches> empty_stretches_;
 };
 
 }  // namespace strata::engine

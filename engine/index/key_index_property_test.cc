@@ -168,5 +168,40 @@ TEST(KeyIndexPropertyTest, TheHeadOfADrainedQueueTakesFewSteps) {
   }
 }
 
+// Returns the most steps to the first job; nothing if a walk is wrong.
+// With `requeues`, some jobs come back.
+std::optional<int> StepsToTheHead(bool requeues) {
+  IndexModel model;
+  Random random(1);
+  int most = 0;
+  for (uint64_t job = 0; job < 300; ++job) {
+    model.Put(JobKey(job + 3));
+    if (requeues && random.OneIn(20)) model.Put(JobKey(random.Below(job + 1)));
+    if (random.OneIn(30)) model.MergeAll();
+    const Revision past = model.ReadableRevision(&random);
+    for (const Revision at : {model.revision(), past, model.revision()}) {
+      if (!model.WalkAgrees("", at, /*reverse=*/false).value())
+        return std::nullopt;
+    }
+    KeyCursor cursor(model.index, EndOf(model.revision()));
+    CHECK_OK(cursor.Seek(""));
+    int steps = 0;
+    for (; cursor.record() == nullptr; ++steps) CHECK_OK(cursor.Next());
+    most = std::max(most, steps);
+    model.Delete(std::string(cursor.key()));
+  }
+  return most;
+}
+
+TEST(KeyIndexPropertyTest, TheHeadOfAQueueIsRemembered) {
+  EXPECT_LE(StepsToTheHead(/*requeues=*/false).value(), 8);
+  EXPECT_TRUE(StepsToTheHead(/*requeues=*/true).has_value());
+  for (const char* name :
+       {"runs/keep_filled_stretch", "runs/skip_stretch_in_the_past"}) {
+    const planted::Scope bug(name);
+    EXPECT_FALSE(StepsToTheHead(/*requeues=*/true).has_value()) << name;
+  }
+}
+
 }  // namespace
 }  // namespace strata::engine
