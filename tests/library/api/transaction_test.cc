@@ -399,6 +399,8 @@ TEST_P(TransactionTest, ALoserGoesFirstUntilItsTurnExpires) {
   const auto prefixed = Prefixed(db_, "n");
   const auto loser = Transaction::Begin(db_).value();
   ASSERT_TRUE(loser->Increment("n1", 1).ok());
+  // In a shared store, one that reads only keys first tries without a turn.
+  ASSERT_TRUE(loser->Range({.range = {"a", "b"}}).ok());
   Put("n1", "10");
   const auto lost = steady_clock::now();
   ASSERT_EQ(loser->Commit(Duration()).value().kind, Kind::kRetry);
