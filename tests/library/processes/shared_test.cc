@@ -250,9 +250,12 @@ TEST_F(SharedTest, TransactionsThatConflictShareTheirSyncs) {
   const auto other = Open();
   const auto one = Prefixed(writer.get(), "p/");
   const auto two = Prefixed(other.get(), "p/");
-  const int before = file_syncs;
+  [[maybe_unused]] const int before = file_syncs;
   ExpectDistinctSums(one.get(), two.get(), AddByTransaction);
+  // Only quick attempts share a sync, and a sanitizer makes all of them slow.
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
   EXPECT_LT(file_syncs - before, kAdders * kAdditions);
+#endif
 }
 
 TEST_F(SharedTest, TransactionsThatConflictSurviveTheirWriter) {
