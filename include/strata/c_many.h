@@ -5,7 +5,7 @@
 
 // Db::GetMany in the C API. Each call reads `count` keys at one revision, in
 // less time than a get for each. The result has a record for each key, in the
-// same order. That of a missing key is empty, and has `deleted`.
+// same order. The record of a missing key is empty, and has `deleted` set.
 
 #ifdef __cplusplus
 extern "C" {
@@ -18,7 +18,7 @@ const strata_error* strata_get_many(strata_db* db, const strata_bytes* keys,
 const strata_error* strata_view_get_many(strata_view* view,
                                          const strata_bytes* keys, size_t count,
                                          const strata_result** result);
-// If it returns STRATA_COMPACTED, commit, which returns STRATA_RETRY.
+// After STRATA_COMPACTED, call strata_transaction_commit to begin a retry.
 const strata_error* strata_transaction_get_many(strata_transaction* txn,
                                                 const strata_bytes* keys,
                                                 size_t count,

@@ -75,7 +75,7 @@ class CalledView : public ViewSource {
     return ReadPastRange(call_, request, serializable_);
   }
   // A Txn may have too many reads or bytes for the server, and cannot read kept
-  // history. So after an error it is halved, down to a single Range.
+  // history. So a refused Txn is halved, down to a single Range.
   StatusOr<FoundRecords> ReadKeys(
       std::span<const std::string_view> keys) const override {
     FoundRecords found;
@@ -87,8 +87,9 @@ class CalledView : public ViewSource {
         continue;
       }
       const Status read = AppendByTxn(rest.first(most), &found);
+      // A smaller request would only wait for the cluster again.
       if (read.code() == Code::kDeadlineExceeded ||
-          read.code() == Code::kCanceled)
+          read.code() == Code::kCanceled || read.code() == Code::kUnavailable)
         return read;
       if (!read.ok()) most /= 2;
     }
