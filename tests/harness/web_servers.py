@@ -55,13 +55,13 @@ class WebServer:
         return body
 
     def stop(self) -> None:
-        """Sends SIGTERM until the server has exited. A worker that is just starting may lose the signal."""
-        for _ in range(PATIENCE):
-            os.killpg(self.process.pid, signal.SIGTERM)
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                self.process.wait(1)
-                return
-        raise AssertionError("the server ignores SIGTERM")
+        """Ends the server with SIGTERM. All workers must have started, since one that is starting may miss it.
+
+        Only the master gets the signal, and passes it on. A worker of uWSGI calls exit() for each signal that it
+        gets, and the second call can deadlock in the C library.
+        """
+        self.process.terminate()
+        self.process.wait(PATIENCE)
 
 
 @contextlib.contextmanager
