@@ -9,7 +9,6 @@
 #include "base/host/memory_reserve.h"
 #include "base/memory.h"
 #include "base/shortage.h"
-#include "engine/history/state/kept_state.h"
 #include "engine/key_value.h"
 #include "engine/read/range.h"
 #include "engine/store/pinned_reader.h"
@@ -59,11 +58,11 @@ class WriteMemory::Need {
   void AddDelete(const DeleteRangeRequest& erase) {
     const KeyRange& range = erase.range;
     if (range.single()) return;
-    const std::shared_ptr<engine::PinnedReader> reader = owner_->store_->Pin();
-    if (owner_->bounds_deletes_ && !erase.prev_kv && !IsKept(*reader, range)) {
+    if (owner_->bounds_deletes_ && !erase.prev_kv) {
       bytes_ += engine::kFewDeletes * kBytesPerKeyOfRange;
       return;
     }
+    const std::shared_ptr<engine::PinnedReader> reader = owner_->store_->Pin();
     const auto all = Read(*reader, {.range = range, .count_only = true});
     if (!all.ok()) return;
     const auto count = static_cast<uint64_t>(all->count);
@@ -92,18 +91,6 @@ class WriteMemory::Need {
       if (op.has_request_delete_range())
         AddDelete(FromProto(op.request_delete_range()));
     }
-  }
-
-  // The kept changes of one revision go into the journal in one commit.
-  static bool IsKept(const engine::PinnedReader& reader,
-                     const KeyRange& range) {
-    const engine::KeptState kept(*reader.keyspace());
-    if (!kept.used() || range.key.empty()) return false;
-    const Revision next = kept.revision() + 1;
-    return std::ranges::any_of(
-        kept.policy().Split(KeyBounds::Of(range)), [&](const KeyBounds& part) {
-          return kept.policy().FloorOf(part.begin, next) < next;
-        });
   }
 
   static uint64_t MeanKeyBytes(const engine::PinnedReader& reader,

@@ -337,7 +337,7 @@ void Editor::EraseMark(std::string_view key, std::string_view value) {
 
 StatusOr<Batch> Editor::Finish() {
   RETURN_IF_ERROR(MergeAdded());
-  return std::move(batch_);
+  return std::exchange(batch_, {});
 }
 
 }  // namespace strata::engine::keep

@@ -54,8 +54,9 @@ class Editor {
   void Shorten() { AddWork(kWorkMax - kWorkMax / 64); }
   // Whether the commit has taken long enough.
   bool full() const { return work_ >= kWorkMax; }
-  // Returns the commit, to which the caller must add the rows of `progress`. No
-  // other call may follow.
+  // Returns the commit, to which the caller must add the rows of `progress`.
+  // Only AppendToJournal may follow, and then Finish for the commit's next
+  // part.
   StatusOr<Batch> Finish();
 
  private:

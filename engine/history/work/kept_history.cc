@@ -432,7 +432,7 @@ StatusOr<bool> KeptHistory::RunStep() {
   RETURN_IF_ERROR(batch.status());
   if (step.worked() || unrecorded_gap_) {
     RETURN_IF_ERROR(
-        Commit(*std::move(batch), step.progress(), kept.progress()));
+        Commit(*std::move(batch), step.progress(), kept.progress(), &step));
   } else {
     // The step has changed only fields of the progress that follow from the
     // plan. They need no commit, because a restart derives them again.
@@ -441,26 +441,46 @@ StatusOr<bool> KeptHistory::RunStep() {
   return step.worked();
 }
 
-// Writes `batch` together with `progress`, and shows both to readers. The pages
-// that a commit takes can be measured only afterwards, so the stored row has an
-// estimate of them, which the next commit corrects.
+// Writes `batch` together with `progress`, and shows both to readers. If `step`
+// has more parts, they follow in the same commit, and its final progress
+// counts. The pages that a commit takes can be measured only afterwards, so the
+// stored row has an estimate of them, which the next commit corrects.
 Status KeptHistory::Commit(Batch batch, keep::Progress progress,
-                           const keep::Progress& before) {
-  const int64_t bytes = std::max<int64_t>(progress.Total().bytes, 0);
+                           const keep::Progress& before, KeptStep* step) {
+  int64_t bytes = 0;
   const auto grow = [&](int64_t by) {
     progress.page_bytes =
         std::clamp(before.page_bytes + by, bytes, bytes * kPageBytesPerByteMax);
   };
-  grow(2 * (bytes - before.Total().bytes));
-  keep::PutProgress(progress, &batch);
+  const auto add_progress = [&] {
+    bytes = std::max<int64_t>(progress.Total().bytes, 0);
+    grow(2 * (bytes - before.Total().bytes));
+    keep::PutProgress(progress, &batch);
+    // The backend's size grows before the commit's pages can be measured. So
+    // the bytes that are exempt from the quota are first raised by the worst
+    // case. Otherwise the quota could refuse a client's write in between.
+    page_bytes_ += kPageBytesPerByteMax *
+                   std::max<int64_t>(bytes - before.Total().bytes, 0);
+  };
+  const auto next_part = [&](Batch* part) -> StatusOr<bool> {
+    const bool more = step->has_more();
+    if (!more) {
+      progress = step->progress();
+      add_progress();
+    }
+    part->Append(batch);
+    if (more) {
+      ASSIGN_OR_RETURN(batch, step->Continue());
+    }
+    return more;
+  };
+  const bool in_parts = step != nullptr && step->has_more();
+  if (!in_parts) add_progress();
   const uint64_t size = RowBytes(backend_->Sizes());
-  // The backend's size grows before the commit's pages can be measured. So the
-  // bytes that are exempt from the quota are first raised by the worst case.
-  // Otherwise the quota could refuse a client's write in between.
-  page_bytes_ +=
-      kPageBytesPerByteMax * std::max<int64_t>(bytes - before.Total().bytes, 0);
   ResetKnownRows(/*is_stable=*/false);
-  if (Status written = backend_->Write(batch); !written.ok()) {
+  if (Status written =
+          in_parts ? backend_->WriteParts(next_part) : backend_->Write(batch);
+      !written.ok()) {
     ExemptFromQuota(before);
     return written;
   }

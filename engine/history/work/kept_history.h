@@ -121,7 +121,8 @@ class KeptHistory {
   // Returns whether there was work.
   StatusOr<bool> RunStep() REQUIRES(kWork);
   Status Commit(Batch batch, keep::Progress progress,
-                const keep::Progress& before) REQUIRES(kWork);
+                const keep::Progress& before, KeptStep* step = nullptr)
+      REQUIRES(kWork);
 
   Worker* const worker_;
   Backend* const backend_;

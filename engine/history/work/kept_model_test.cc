@@ -291,6 +291,27 @@ TEST_F(KeptTest, WorkOfManyCommitsSurvivesPowerLosses) {
   }
 }
 
+// 1.4.0 would list a revision twice if it found a part of it in the journal.
+TEST_F(KeptTest, TheJournalTakesALargeRevisionInOneCommitOfManyParts) {
+  constexpr uint32_t kKeys = 140'000;  // more than the work of one commit
+  for (uint32_t i = 0; i < kKeys; ++i) Put("a/" + std::to_string(i));
+  Compact(now());
+  Set("a");
+  Delete({"a/", "a0"});
+  Compact(now());
+  CHECK_OK(store()->Hash());  // flushes
+  // The power lasts just long enough for each start to make a commit.
+  for (int operations = 8; progress().journal_tail == ChangeId();) {
+    const std::string before = keep::EncodeRow(progress());
+    LosePower(operations);
+    if (keep::EncodeRow(progress()) == before) operations += 4;
+    ASSERT_LT(operations, 200);
+  }
+  EXPECT_EQ(progress().journal_tail, (ChangeId{Revision(now()), kKeys - 1}));
+  CheckChanges({"a/", "a0"}, now(), now());
+  CheckTable();
+}
+
 TEST_F(KeptTest, AMergeOfManyCommitsSurvivesPowerLosses) {
   BeginLarge(4);
   for (int i = 0; i < 400; ++i) Put("a/" + std::to_string(i % 9), 60'000, 0);

@@ -310,18 +310,17 @@ void KeptStep::LoseVersions(std::string_view key, Revision from,
 }
 
 // The stored position is a revision, so one commit takes all of a large one.
-// That is read and compressed in parts.
+// That is read and compressed in parts, which Run and Continue return.
 StatusOr<bool> KeptStep::SaveJournal() {
   std::vector<keep::JournalEntry> entries;
-  std::optional<Arena> keys(std::in_place);
-  for (uint32_t sub = 0;
-       sub > 0 || (at_.journal_from <= at_.target && !editor_.full());) {
+  Arena keys;
+  while (has_more() || (at_.journal_from <= at_.target && !editor_.full())) {
     ASSIGN_OR_RETURN(const ChangeList list,
                      ReadChanges(keyspace_, {.from = at_.journal_from,
                                              .end = at_.target + 1,
                                              .held = true,
                                              .max_of_revision = kJournalPart,
-                                             .from_sub = sub}));
+                                             .from_sub = next_sub_}));
     for (const Change& change : list.changes) {
       editor_.AddWork(kRowWork + change.kv.size() / 4);
       std::string_view key;
@@ -332,7 +331,7 @@ StatusOr<bool> KeptStep::SaveJournal() {
                               ? list.next_sub == 0
                               : (&change + 1)->id.main != change.id.main;
         entries.push_back(
-            {change.id, change.stamp.micros, keys->Copy(key), ends,
+            {change.id, change.stamp.micros, keys.Copy(key), ends,
              keep::WriterHash::Of(change.stamp.by, change.stamp.user),
              keep::kNever});
         if (!change.tombstone) continue;
@@ -342,10 +341,8 @@ StatusOr<bool> KeptStep::SaveJournal() {
       }
     }
     at_.journal_from = list.next;
-    sub = list.next_sub;
-    if (sub == 0 || entries.size() < kJournalPart) continue;
-    RETURN_IF_ERROR(editor_.AppendToJournal(std::exchange(entries, {})));
-    keys.emplace();
+    next_sub_ = list.next_sub;
+    if (has_more() && entries.size() >= kJournalPart) break;
   }
   RETURN_IF_ERROR(editor_.AppendToJournal(std::move(entries)));
   return at_.journal_from > at_.target;

@@ -87,9 +87,13 @@ class KeptStep {
   // Returns the commit. Call it once. Fails with Reason::kCompacted if another
   // program has erased versions that should be saved.
   StatusOr<Batch> Run();
+  // Whether the commit has further parts, because it lists a large revision.
+  bool has_more() const { return next_sub_ > 0; }
+  // Returns the next part. REQUIRES: has_more()
+  StatusOr<Batch> Continue() { return RunSave(target_); }
   // Whether Run has found work.
   bool worked() const { return worked_; }
-  // The progress that holds once the commit is written.
+  // The progress that holds once the commit is written. REQUIRES: !has_more()
   const keep::Progress& progress() const { return progress_; }
   // The revision up to which Run is copying versions from the key table, or 0
   // if Run did other work.
@@ -174,6 +178,7 @@ class KeptStep {
   std::span<const keep::Sweep> sweeps_;
   bool worked_ = false;
   Revision target_;
+  uint32_t next_sub_ = 0;  // in at_.journal_from
 };
 
 }  // namespace strata::engine

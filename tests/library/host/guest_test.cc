@@ -448,21 +448,19 @@ TEST_F(GuestTest, ADeleteIsRefusedWhereTheBackendNeedsMemoryForEachKey) {
   });
 }
 
-TEST_F(GuestTest, OnlyADeleteOfKeptKeysNeedsMemoryForEachKey) {
+TEST_F(GuestTest, ADeleteOfKeptKeysFitsAndIsSaved) {
   InChild([] {
     const auto db = Db::Open("db").value();
     PutManyKeys(db.get());
-    ASSERT_EQ(db->Keep({"n/0799", std::chrono::hours(1)}), Status::Ok());
+    ASSERT_EQ(db->Keep({"n/", std::chrono::hours(1)}), Status::Ok());
     LimitHeap(kHeapBytes);
-    ExpectRefusedForMemory(db->DeleteRange(kDeleteOfManyKeys).status());
     const Revision before = db->revision();
-    ASSERT_EQ(db->DeleteRange({.range = {"n/", "n/0799"}}).status(),
-              Status::Ok());
-    // After a purge, the history of all other keys is kept.
+    ASSERT_EQ(db->DeleteRange(kDeleteOfManyKeys).status(), Status::Ok());
+    // A purge compacts, and waits until the kept history is saved.
     ASSERT_EQ(db->Purge({.key = "other"}).status(), Status::Ok());
     const RangeRequest count = {.range = kDeleteOfManyKeys.range,
                                 .count_only = true};
-    EXPECT_EQ(db->Range(count)->count, 1000);
+    EXPECT_EQ(db->Range(count)->count, 0);
     EXPECT_EQ(db->NewView(before)->Range(count)->count, kManyKeys);
   });
 }
