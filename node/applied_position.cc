@@ -41,7 +41,7 @@ Status AppliedPosition::Replay(const DataDir& dir, Applier* applier) {
     if (entry.index > dir.applied) {
       RETURN_IF_ERROR(ReplayEntry(entry, applier));
       ++replayed;
-    } else {
+    } else if (!WritesOnlyKeys(entry)) {
       RETURN_IF_ERROR(DecodeOutline(entry, &outline));
       RETURN_IF_ERROR(cluster.Apply(outline.command, /*store=*/nullptr));
     }

@@ -127,6 +127,7 @@ StatusOr<std::string> CheckEntries(const NodeOptions& options,
   for (const raft::Entry& entry : log.entries) {
     if (entry.index <= dir->snapshot_index) continue;
     if (entry.index == dir->applied + 1) cluster.SetStored(std::nullopt);
+    if (entry.index <= dir->applied && WritesOnlyKeys(entry)) continue;
     RETURN_IF_ERROR(DecodeOutline(entry, &outline));
     if (!IsStored(entry, outline.command, dir->applied)) {
       RETURN_IF_ERROR(CheckCommand(outline.command, entry.index));
@@ -195,6 +196,7 @@ EntryFilter StartFilter(const NodeOptions& options) {
   // For followers that are slightly behind. The others get a snapshot.
   constexpr uint64_t kRecentBytes = 8 << 20;
   const auto needed = [](const raft::Entry& entry) {
+    if (WritesOnlyKeys(entry)) return false;
     Outline outline;
     // CheckLog reports an entry that cannot be decoded.
     return !DecodeOutline(entry, &outline).ok() ||

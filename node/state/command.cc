@@ -71,14 +71,17 @@ Fields KindsOf(const InternalRaftRequest& request) {
   return fields;
 }
 
-// Counts kinds in the encoded bytes: a fast path, as most entries have one.
-bool HasOneKind(std::string_view bytes) {
+// Returns the field number of the only kind in the encoded bytes, or 0. It is a
+// fast path, as most entries have one kind.
+uint32_t OnlyKindOf(std::string_view bytes) {
   wire::Reader reader(bytes);
-  int kinds = 0;
+  uint32_t kind = 0;
   for (wire::Field field; reader.Next(&field);) {
-    kinds += IsKind(field.number) ? 1 : 0;
+    if (!IsKind(field.number)) continue;
+    if (kind != 0) return 0;
+    kind = field.number;
   }
-  return reader.ok() && kinds == 1;
+  return reader.ok() ? kind : 0;
 }
 
 void KeepOneKind(InternalRaftRequest* request) {
@@ -146,7 +149,7 @@ bool ParseRequest(const std::string& bytes, InternalRaftRequest* request) {
                       ParseDeep(bytes, request) || ParseNamed(bytes, request);
   std::ignore = parsing.release();
   if (!parsed) return false;
-  if (!HasOneKind(bytes)) KeepOneKind(request);
+  if (OnlyKindOf(bytes) == 0) KeepOneKind(request);
   return true;
 }
 
@@ -154,7 +157,8 @@ bool ParseRequest(const std::string& bytes, InternalRaftRequest* request) {
 // operations at the front of that transaction, and sets `*ops` to them.
 std::optional<std::string> WithoutOps(std::string_view bytes,
                                       std::string_view* ops) {
-  if (!HasOneKind(bytes)) return std::nullopt;
+  if (OnlyKindOf(bytes) != InternalRaftRequest::kTxnFieldNumber)
+    return std::nullopt;
   std::string out;
   wire::Reader reader(bytes);
   for (wire::Field field; reader.Next(&field);) {
@@ -165,8 +169,6 @@ std::optional<std::string> WithoutOps(std::string_view bytes,
     if (field.type != wire::Type::kBytes) return std::nullopt;
     std::string_view rest = field.bytes;
     if (IsKind(field.number)) {
-      if (field.number != InternalRaftRequest::kTxnFieldNumber)
-        return std::nullopt;
       for (engine::PlainOp op; engine::ConsumeOp(&rest, &op);) {
       }
       if (rest.size() >= PlainWrite::kLargeBatchBytes) return std::nullopt;
@@ -307,6 +309,14 @@ Status DecodeOutline(const raft::Entry& entry, Outline* outline) {
   }
   return outline->batch ? Status::Ok()
                         : DecodeCommand(entry, &outline->command);
+}
+
+bool WritesOnlyKeys(const raft::Entry& entry) {
+  if (entry.type != raft::EntryType::kNormal) return false;
+  const uint32_t kind = OnlyKindOf(entry.data);
+  return kind == InternalRaftRequest::kPutFieldNumber ||
+         kind == InternalRaftRequest::kDeleteRangeFieldNumber ||
+         kind == InternalRaftRequest::kTxnFieldNumber;
 }
 
 Status CheckCommand(const Command& command, LogIndex index) {

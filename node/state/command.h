@@ -41,6 +41,9 @@ struct Outline {
 // Fails as DecodeCommand does, and overwrites *outline.
 Status DecodeOutline(const raft::Entry& entry, Outline* outline);
 Status DecodeOutline(raft::Entry&& entry, Outline* outline) = delete;
+// Whether the entry is a put, a delete or a transaction. It is not decoded, so
+// this takes a fraction of the time. A start skips those that are stored.
+bool WritesOnlyKeys(const raft::Entry& entry);
 
 // The message that an entry stores for `request`. A v2 request is logged bare,
 // as etcd 3.4 and 3.5 do.
