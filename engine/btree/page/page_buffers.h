@@ -70,7 +70,7 @@ class PageBuffers {
   static constexpr size_t kBlockBytes = 1 << 20;
   // Large blocks allow writes that the kernel caches in huge pages. Those save
   // readers of large rows many page faults, but slow the writers of small ones.
-  static constexpr size_t kLargeBlockBytes = 16 << 20;
+  static constexpr size_t kLargeBlockBytes = 4 << 20;
   static constexpr size_t kLargeLeafBytes = 6 << 10;
   static constexpr size_t kLeastKeptBytes = 4 << 20;
   static constexpr size_t kMostKeptBytes = kBlockBytes + 2 * kLargeBlockBytes;
