@@ -19,7 +19,7 @@ namespace strata::engine {
 // process holds it) and makes the file if it is missing, with all tables; an
 // empty file is a damaged one. Damage is DataLoss with path and offset, and is
 // left as it was. Opening checks the whole structure of a file that etcd wrote
-// or that has at most 16 MiB. Any other file opens in less than a millisecond,
+// or that has at most 1 MiB. Any other file opens in less than a millisecond,
 // and its damage is found on first access: by a read, a commit, the search for
 // free pages or the scrub.
 //

@@ -16,9 +16,9 @@ namespace strata::engine::btree {
 // When to find the free pages of a file that stores no freelist. Only tests
 // change these values.
 struct SearchOptions {
-  // The open walks a file up to this size, in about 15 ms: it refuses damage,
+  // The open walks a file up to this size, in about 1 ms: it refuses damage,
   // and finds all free pages. It also walks any file without the mark.
-  uint64_t walked_bytes = 16 << 20;
+  uint64_t walked_bytes = 1 << 20;
   // Otherwise the search runs while the file is in use. Each commit reads this
   // many pages for it, or more if it is large. Scrubs and shrinks advance it
   // too.

@@ -79,7 +79,7 @@ std::string PlaceOf(uint64_t page) {
 }
 
 // All pages but three are made unreadable, and the open does not see it. The
-// default is for files of more than 16 MiB.
+// default is for files of more than 1 MiB.
 TEST_F(FreeSearchTest, AnOpenReadsThreePages) {
   Open();
   for (int i = 0; i < 40; ++i) Put(i * 1000, i * 1000 + 1000, 'a');

@@ -36,7 +36,7 @@ struct BtreeOptions {
   FreelistType freelist_type = FreelistType::kMap;
   // If false, the freelist is not stored (etcd's default on Linux), and free
   // pages are found by a scan: at open for a file written by etcd or of at most
-  // 16 MiB, and in the background otherwise.
+  // 1 MiB, and in the background otherwise.
   bool freelist_sync = false;
   // Address space reserved at open, so that the file can grow without
   // remapping. Uses no memory. Less is taken under `ulimit -v`.
