@@ -90,9 +90,12 @@ class BlockReader {
     record->older = (flags & run_format::kHasOlder) != 0 ? TakeVarint(&at) : 0;
     record->older_at = older_at_;
     older_at_ += record->older * sizeof(run_format::OlderChange);
-    if (!TakeKey(flags, &at)) [[unlikely]]
+    // Not copied from key_: the CPU would wait for the stores to that.
+    std::string_view key;
+    if (!TakeKey(flags, &at, &key)) [[unlikely]]
       return false;
-    record->key = key_;
+    record->key = key;
+    key_ = key;
     size_t value_bytes = 0;
     if ((flags & run_format::kNoValue) == 0) {
       value_bytes = (flags & run_format::kHasValueSize) != 0
@@ -120,7 +123,8 @@ class BlockReader {
       std::memcpy(to + at, from + at, kCopyBytes);
     }
   }
-  [[gnu::always_inline]] bool TakeKey(uint8_t flags, const char** at) {
+  [[gnu::always_inline]] bool TakeKey(uint8_t flags, const char** at,
+                                      std::string_view* key) const {
     const size_t shared =
         (flags & run_format::kSharesKey) != 0 ? TakeVarint(at) : 0;
     const size_t own = TakeVarint(at);
@@ -128,14 +132,14 @@ class BlockReader {
     if (std::cmp_greater(own, end_ - suffix)) return false;
     *at += own;
     if (shared == 0) {
-      key_ = {suffix, own};
+      *key = {suffix, own};
       return true;
     }
     if (shared > key_.size()) return false;
     char* const room = end_ + kCopyBytes;
     if (key_.data() != room) CopyPieces(key_.data(), shared, room);
     CopyPieces(suffix, own, room + shared);
-    key_ = {room, shared + own};
+    *key = {room, shared + own};
     return true;
   }
 
