@@ -37,11 +37,8 @@ void ForEachOption(const LeveldbOptions& given, const auto& visit) {
 uint16_t IndexValueBytes(const NodeOptions& options) {
   if (options.backend == BackendKind::kMem) return 0;
   if (options.index_value_bytes) return *options.index_value_bytes;
-  // If the store is compressed, or uses LevelDB, which compresses too, the
-  // index copies no values. Uncompressed copies would take the space that was
-  // saved.
-  const bool compresses = options.compression != Compression::kNone ||
-                          options.backend == BackendKind::kLevelDb;
+  // Uncompressed copies would take the space that compression has saved.
+  const bool compresses = options.compression != Compression::kNone;
   return compresses ? 0 : options.index_file.value_bytes;
 }
 

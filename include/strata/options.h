@@ -207,7 +207,7 @@ struct DbOptions {
   // The largest value that the index also stores, in key order; at most 65,535.
   // A scan reads these copies one after another, and each other value from its
   // own place in the database. The copies are not compressed, and make writes
-  // slower. Unset: 128, or 0 with `compression` or the leveldb backend.
+  // slower. Unset: 128, or 0 with `compression`.
   //
   // A store can be opened with any limit, whichever limit it was written with.
   // If the option is set, the existing index files are rewritten for it in the

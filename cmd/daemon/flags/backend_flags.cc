@@ -134,7 +134,7 @@ void AddBackendFlags(StratadOptions* options, line::Flags* flags) {
       "index-value-bytes", "",
       "Strata only: largest value that the index also stores, which makes "
       "ranges faster and writes slower; at most 65535. If not set: 128, or 0 "
-      "with compression or leveldb.",
+      "with compression.",
       [node](const std::string& text) {
         return TakeIndexValueBytes(text, node);
       },
