@@ -29,6 +29,7 @@
 #include "library/embedded/open.h"
 #include "library/embedded/own_result.h"
 #include "library/embedded/read_only_watch.h"
+#include "library/embedded/short_txns.h"
 #include "library/embedded/store_db.h"
 #include "library/embedded/store_reads.h"
 #include "node/common/errors.h"
@@ -219,6 +220,7 @@ StatusOr<DbStats> ReadOnlyDb::GetStats() const {
 }
 
 StatusOr<TxnResult> ReadOnlyDb::Txn(const TxnRequest& request) {
+  if (OnlyGets(request, max_txn_ops_)) return RunGets(*this, request);
   RETURN_IF_ERROR(CheckTxnShape(request));
   if (engine::HasWrite(request)) return Refuse("Txn with a write");
   etcdserverpb::TxnRequest checked;

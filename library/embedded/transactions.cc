@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <string>
 #include <vector>
 
 #include "base/format.h"
@@ -14,6 +15,7 @@
 #include "library/db/batch_ops.h"
 #include "library/db/txn/counter.h"
 #include "library/embedded/node_db.h"
+#include "library/embedded/short_txns.h"
 #include "library/embedded/write_limits.h"
 #include "node/state/convert.h"
 #include "node/state/quota.h"
@@ -118,6 +120,30 @@ Committed NodeDb::TryCommit(const Commit& commit) {
   if (commit.ops.empty() && (*outcome)->has_value())
     RETURN_IF_ERROR(AwaitDurable((**outcome)->revision));
   return *std::move(outcome);
+}
+
+StatusOr<std::optional<TxnResult>> NodeDb::TryGuardedWrite(
+    const TxnRequest& request) {
+  std::optional<TxnResult> result;
+  if (replicated_ || InCallback()) return result;
+  const auto op = GuardedWriteOf(request, options_.max_txn_ops);
+  if (!op.has_value()) return result;
+  std::string ops;
+  engine::AppendOp(&ops, *op);
+  const Revision before = keyspace_->written();
+  ASSIGN_OR_RETURN(
+      const std::optional<WriteResult> written,
+      TryCommit(
+          {.reads = {.compares = request.compare}, .ops = ops, .writes = 1}));
+  if (written.has_value()) {
+    result = ResultOfGuardedWrite(*op, *written);
+  } else if (request.failure.empty() && keyspace_->written() == before &&
+             !expirer_->IsBehind() && node_->alarms().empty()) {
+    // So it is this revision at which a compare is false.
+    RETURN_IF_ERROR(AwaitDurable(before));
+    result = {.revision = before, .succeeded = false, .responses = {}};
+  }
+  return result;
 }
 
 // For a store with users, limits on prefixes, an alarm or overdue keys.

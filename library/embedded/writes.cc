@@ -14,6 +14,7 @@
 #include "library/db/batch_ops.h"
 #include "library/db/txn_shape.h"
 #include "library/embedded/node_db.h"
+#include "library/embedded/short_txns.h"
 #include "library/embedded/write_limits.h"
 #include "node/quota_room.h"
 #include "node/state/convert.h"
@@ -357,6 +358,13 @@ Status NodeDb::Encode(const TxnRequest& txn,
 StatusOr<TxnResult> NodeDb::Txn(const TxnRequest& request) {
   const Call call(calls());
   if (call.refused()) return StoreClosedError();
+  // A view waits for all overdue keys, and with local_reads it may be stale.
+  if (OnlyGets(request, options_.max_txn_ops) && !expirer_->IsBehind() &&
+      !(replicated_ && options_.local_reads) && node_->alarms().empty()) {
+    return RunGets(*this, request);
+  }
+  ASSIGN_OR_RETURN(std::optional<TxnResult> guarded, TryGuardedWrite(request));
+  if (guarded.has_value()) return *std::move(guarded);
   RETURN_IF_ERROR(CheckTxnShape(request));
   ReusedRequest proposal(&txn_request_);
   if (const Status valid = Encode(request, proposal.get()); !valid.ok()) {

@@ -24,6 +24,7 @@
 #include "library/embedded/callbacks.h"
 #include "library/embedded/db_options.h"
 #include "library/embedded/read_only_db.h"
+#include "library/embedded/short_txns.h"
 #include "library/embedded/store_db.h"
 #include "library/embedded/write_limits.h"
 #include "library/shared/participant.h"
@@ -476,6 +477,9 @@ StatusOr<std::optional<int64_t>> SharedDb::TryAdd(const Addition& addition) {
 }
 
 StatusOr<TxnResult> SharedDb::Txn(const TxnRequest& request) {
+  // A view waits for all overdue keys.
+  if (OnlyGets(request, options_.max_txn_ops) && !IsExpiryBehind())
+    return RunGets(*this, request);
   RETURN_IF_ERROR(CheckTxnShape(request));
   if (!engine::HasWrite(request)) {
     InternalRaftRequest reads;
