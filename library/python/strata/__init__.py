@@ -9,25 +9,17 @@ strata.aio has the same calls for asyncio. docs/python.md is the manual.
 import importlib as _importlib
 import typing as _typing
 
-from . import _native
+from . import _native, _rare
 from ._attempts import outside_transaction
 from ._batch import Batch
 from ._db import Db
-from ._erase import EraseProgress, EraseResult, Remnant
-from ._item_changes import ItemChange, ItemChanges
 from ._iterators import Changes, Diff, Iterator, Watch
-from ._keep import HistoryGap, KeepRule
 from ._lease import Lease
-from ._lock import Election, Leader, Lock
-from ._mapping import Codec, FrozenMapping, Mapping
-from ._member import Leadership, Member, MemberInfo
 from ._open import connect, member, open, restore
 from ._operations import Compare, Delete, Operation, Put, Range, Txn
-from ._repair import RepairProgress, RepairReport, repair
 from ._results import (ArchiveStatus, Change, DeleteResult, KeyDiff, LeaseInfo, PutResult, RangeResult, Record,
                        RecordWithDeadline, Response, Stats, TxnResult)
 from ._transaction import Transaction
-from ._undo import RevertConflict, RevertResult, UndoChange, UndoResult
 from ._view import View
 from .errors import (AbortedError, AlreadyExistsError, CanceledError, ClosedError, CompactedError, DataLossError,
                      DeadlineExceededError, Error, FailedPreconditionError, ForkedError, InternalError,
@@ -52,9 +44,36 @@ __all__ = [
     "UnauthenticatedError", "UnavailableError", "UnimplementedError",
 ]
 
-if not _typing.TYPE_CHECKING:
+if _typing.TYPE_CHECKING:
+    from ._erase import EraseProgress, EraseResult, Remnant
+    from ._item_changes import ItemChange, ItemChanges
+    from ._keep import HistoryGap, KeepRule
+    from ._lock import Election, Leader, Lock
+    from ._mapping import Codec, FrozenMapping, Mapping
+    from ._member import Leadership, Member, MemberInfo
+    from ._repair import RepairProgress, RepairReport, repair
+    from ._undo import RevertConflict, RevertResult, UndoChange, UndoResult
+else:
+    _RARE_NAMES = {
+        "erase": ("EraseProgress", "EraseResult", "Remnant"),
+        "item_changes": ("ItemChange", "ItemChanges"),
+        "keep": ("HistoryGap", "KeepRule"),
+        "lock": ("Election", "Leader", "Lock"),
+        "mapping": ("Codec", "FrozenMapping", "Mapping"),
+        "member": ("Leadership", "Member", "MemberInfo"),
+        "repair": ("RepairProgress", "RepairReport", "repair"),
+        "undo": ("RevertConflict", "RevertResult", "UndoChange", "UndoResult"),
+    }
+
     def __getattr__(name: str) -> object:
-        """Imports strata.aio on first use, because asyncio is slow to import."""
+        """Imports strata.aio and the rare features on first use, so that a short program starts sooner."""
         if name == "aio":
             return _importlib.import_module(".aio", __name__)
+        for module, names in _RARE_NAMES.items():
+            if name in names:
+                value = globals()[name] = getattr(getattr(_rare, module), name)
+                return value
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *__all__})

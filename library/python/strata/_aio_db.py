@@ -29,7 +29,7 @@ from ._results import Response, TxnResult
 from ._times import Moment
 from ._transaction import ATTEMPTS, put_edited, update_attempts
 from ._undo import void_if_canceled
-from ._units import Duration, Size
+from ._units import LOCK_TTL, Duration, Size
 
 P = ParamSpec("P")
 Pairs = _load.Pairs | AsyncIterable[_load.Pair]
@@ -378,11 +378,11 @@ class Db(_Reader):
         """Like strata.Db.mapping."""
         return Mapping(self._blocking.mapping(prefix, codec=codec, ttl=ttl), self)
 
-    def lock(self, name: _lock.Name, *, ttl: Duration = _lock.TTL, timeout: Duration | None = None) -> Opening[Lock]:
+    def lock(self, name: _lock.Name, *, ttl: Duration = LOCK_TTL, timeout: Duration | None = None) -> Opening[Lock]:
         """Like strata.Db.lock. A canceled task leaves the queue."""
         return Opening(acquire(self, Lock, _bind(_lock.request, self._blocking, name, ttl), timeout))
 
-    def campaign(self, name: _lock.Name, value: Bytes, *, ttl: Duration = _lock.TTL,
+    def campaign(self, name: _lock.Name, value: Bytes, *, ttl: Duration = LOCK_TTL,
                  timeout: Duration | None = None) -> Opening[Election]:
         """Like strata.Db.campaign. A canceled task leaves the queue."""
         return Opening(acquire(self, Election, _bind(_lock.nominate, self._blocking, name, value, ttl), timeout))

@@ -10,10 +10,11 @@ from ._aio_streams import Changes, Iterator
 from ._blocking import T
 from ._item_changes import Decode, ItemChange
 from ._keep import HistoryGap
+from ._keys import ALL_KEYS, ANYONE
 from ._native import Self
 from ._results import Record
 from ._times import Moment
-from ._undo import ALL_KEYS, ANYONE, Confirm, RevertResult, UndoResult, void_if_canceled
+from ._undo import Confirm, RevertResult, UndoResult, void_if_canceled
 from ._units import Duration, Size
 
 if TYPE_CHECKING:

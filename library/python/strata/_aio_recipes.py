@@ -11,11 +11,12 @@ from . import _attempts, _lock, _transaction, errors
 from ._aio_streams import Iterator, StepwiseIterator
 from ._aio_workers import Job
 from ._blocking import T
+from ._keys import ANYONE
 from ._native import Bytes, Self, check, lib, refuse_string, to_bytes
 from ._operations import Compare
 from ._results import Record
 from ._times import Moment
-from ._undo import ANYONE, RevertResult
+from ._undo import RevertResult
 from ._units import Duration, Size
 
 if TYPE_CHECKING:

@@ -6,19 +6,15 @@ import functools
 import itertools
 import time
 from collections.abc import Callable, Generator, Iterable
-from typing import Any, cast
+from typing import TYPE_CHECKING, Any, cast
 
-from . import _core, _lock, errors
+from . import _core, _rare, errors
 from ._batch import Batch, BatchBlock
 from ._blocking import Runner, T, gevent_hub, interruptibly
-from ._erase import EraseProgress, EraseResult, erase, purge
 from ._identity import Identity
 from ._iterators import Changes, Diff, Watch
-from ._keep import HistoryGap, KeepRule, list_gaps, list_rules, rule_limits
-from ._keys import Scan, Selection, select
+from ._keys import ALL_KEYS, ANYONE, Scan, Selection, select
 from ._lease import Lease
-from ._load import Loader, Pairs, chunks
-from ._mapping import Codec, Mapping
 from ._native import (Bytes, Path, Timeout, c_bytes, c_string, check, ffi, from_c_error, integer, lib, owned,
                       to_bytes, to_int, to_milliseconds)
 from ._operations import Compare, Operation, Put, encode_txn, to_flags
@@ -26,9 +22,16 @@ from ._responses import many_records, to_changes, to_record_with_deadline
 from ._results import ArchiveStatus, Change, DeleteResult, Record, RecordWithDeadline, Response, Stats, TxnResult
 from ._times import Moment, from_microseconds, is_moment, past_microseconds, span_begin, to_microseconds, to_span
 from ._transaction import ATTEMPTS, Transaction, exclusively, put_edited, refuse_coroutine, transact, update_attempts
-from ._undo import ALL_KEYS, ANYONE, Confirm, Revert, RevertResult, UndoResult, undo
-from ._units import Duration, Size, lease_seconds, to_size
+from ._units import LOCK_TTL, Duration, Size, lease_seconds, to_size
 from ._view import AT_TIME, LOCAL, PARTIAL, Reader, View
+
+if TYPE_CHECKING:
+    from ._erase import EraseProgress, EraseResult
+    from ._keep import HistoryGap, KeepRule
+    from ._load import Loader, Pairs
+    from ._lock import Election, Leader, Lock, Name
+    from ._mapping import Codec, Mapping
+    from ._undo import Confirm, RevertResult, UndoResult
 
 
 class Db(_core.Db, Reader):
@@ -214,7 +217,7 @@ class Db(_core.Db, Reader):
         """A batch that is written at the end of the `with` block, unless the block raises. See Batch.revision."""
         return BatchBlock(self._write, sync)
 
-    def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: Size = 0) -> int:
+    def load(self, pairs: "Pairs", *, batch_puts: int = 0, batch_bytes: Size = 0) -> int:
         """Puts a dict, pairs or an iterator's records in bounded memory, syncs once, and returns the revision.
 
         It is not atomic: an error says how many pairs were written. A limit of 0 is the default. The revision is one
@@ -222,13 +225,13 @@ class Db(_core.Db, Reader):
         """
         loader = self._new_loader(batch_puts, batch_bytes)
         with loader.reporting():
-            for chunk in chunks(pairs):
+            for chunk in _rare.load.chunks(pairs):
                 self._run(functools.partial(loader.put, chunk))
             return self._run(loader.finish)
 
-    def _new_loader(self, batch_puts: int, batch_bytes: Size) -> Loader:
+    def _new_loader(self, batch_puts: int, batch_bytes: Size) -> "Loader":
         limits = to_int(batch_puts, "batch_puts"), to_size(batch_bytes, "batch_bytes")
-        return Loader(owned("strata_loader", lib.strata_loader_new, self._handle, *limits))
+        return _rare.load.Loader(owned("strata_loader", lib.strata_loader_new, self._handle, *limits))
 
     def txn(self, when: Iterable[Compare] = (), then: Iterable[Operation] = (),
             otherwise: Iterable[Operation] = ()) -> TxnResult:
@@ -289,7 +292,7 @@ class Db(_core.Db, Reader):
 
     def revert(self, revision: int | None = None, *, made_by: str = ANYONE, user: str = ANYONE,
                after: int | Moment = 0, until: int | Moment = 0, prefix: Bytes | None = None,
-               skip_conflicts: bool = False, dry_run: bool = False, max_bytes: Size = 0) -> RevertResult:
+               skip_conflicts: bool = False, dry_run: bool = False, max_bytes: Size = 0) -> "RevertResult":
         """Writes the inverse of one revision, or of those of an author or a span, as one new revision.
 
         It touches no other key, and no lock. If one of its keys has another value by now, it writes nothing and raises
@@ -297,12 +300,13 @@ class Db(_core.Db, Reader):
         part of each revision, and the result's `partial` lists those that had more. Check `complete`: it is also false
         if a name matches no revision. The selected changes may take `max_bytes` (0: 1 GiB) of memory.
         """
-        call = Revert(self, revision, made_by, user, after, until, prefix, skip_conflicts, dry_run, max_bytes)
+        call = _rare.undo.Revert(self, revision, made_by, user, after, until, prefix, skip_conflicts, dry_run,
+                                 max_bytes)
         return self._run(lambda: call.run(lib.strata_revert, self._handle))
 
     def undo(self, to: int | Moment, *, key: Bytes = ALL_KEYS, prefix: Bytes = b"", begin: Bytes | None = None,
              end: Bytes | None = None, dry_run: bool = False, keep_new: bool = False,
-             max_bytes: Size = 0, atomic: bool | None = None, confirm: Confirm | None = None) -> UndoResult:
+             max_bytes: Size = 0, atomic: bool | None = None, confirm: "Confirm | None" = None) -> "UndoResult":
         """Puts a key or a range, by default all keys, back to the state at a revision or time.
 
         `dry_run` only lists the changes, and `keep_new` spares the keys that were created since. Locks stay.
@@ -316,7 +320,7 @@ class Db(_core.Db, Reader):
                 raise TypeError("pass either key=, or a range as prefix=, begin= and end=")
             keys = b"", key, to_bytes(key, "key") + b"\0"
         flags = to_flags(dry_run=dry_run, keep_new=keep_new, atomic=bool(atomic), by_key=atomic is False)
-        return undo(self, to, keys, flags, max_bytes, confirm)
+        return _rare.undo.undo(self, to, keys, flags, max_bytes, confirm)
 
     def by(self, author: str) -> "Db":
         """Returns a Db whose writes have `author` as Change.by. Closing it does not close this one.
@@ -345,34 +349,34 @@ class Db(_core.Db, Reader):
         part._author = self._author
         return part
 
-    def mapping(self, prefix: str = "", *, codec: Codec | None = None, ttl: Duration | None = None) -> Mapping:
+    def mapping(self, prefix: str = "", *, codec: "Codec | None" = None, ttl: Duration | None = None) -> "Mapping":
         """Returns the keys that start with `prefix` as a mapping, with str keys and JSON values.
 
         `codec` has dumps() and loads(), for another format. Each key expires `ttl` after it was last set.
         """
-        return Mapping(self, prefix, codec=codec, ttl=ttl)
+        return _rare.mapping.Mapping(self, prefix, codec=codec, ttl=ttl)
 
-    def lock(self, name: _lock.Name, *, ttl: Duration = _lock.TTL, timeout: Duration | None = None) -> _lock.Lock:
+    def lock(self, name: "Name", *, ttl: Duration = LOCK_TTL, timeout: Duration | None = None) -> "Lock":
         """Waits for a lock, in order of arrival, or raises DeadlineExceededError after `timeout`. Use it in `with`.
 
         If this process dies, others wait for `ttl`. The lock is not reentrant. Its keys start with `name` and "/".
         """
-        limit = _lock.to_limit(timeout)
-        return _lock.request(self, name, ttl, limit)._acquire(limit)
+        limit = _rare.lock.to_limit(timeout)
+        return _rare.lock.request(self, name, ttl, limit)._acquire(limit)
 
-    def campaign(self, name: _lock.Name, value: Bytes, *, ttl: Duration = _lock.TTL,
-                 timeout: Duration | None = None) -> _lock.Election:
+    def campaign(self, name: "Name", value: Bytes, *, ttl: Duration = LOCK_TTL,
+                 timeout: Duration | None = None) -> "Election":
         """Like lock(), but others can read the leader's `value`."""
-        limit = _lock.to_limit(timeout)
-        return _lock.nominate(self, name, value, ttl, limit)._acquire(limit)
+        limit = _rare.lock.to_limit(timeout)
+        return _rare.lock.nominate(self, name, value, ttl, limit)._acquire(limit)
 
-    def leader(self, name: _lock.Name) -> _lock.Leader | None:
+    def leader(self, name: "Name") -> "Leader | None":
         """Returns the leader of an election, or None."""
-        return _lock.leader(self, name)
+        return _rare.lock.leader(self, name)
 
-    def leaders(self, name: _lock.Name) -> Generator[_lock.Leader | None, None, None]:
+    def leaders(self, name: "Name") -> Generator["Leader | None", None, None]:
         """Yields leader(name), and then each change. A slow reader may miss some, but never the latest."""
-        return _lock.observe(self, name)
+        return _rare.lock.observe(self, name)
 
     # Leases
 
@@ -401,7 +405,7 @@ class Db(_core.Db, Reader):
         none. Without `max_bytes` a rule keeps its budget, and a new one has 1 GiB, or none if its age is "forever".
         Shortening a rule discards immediately.
         """
-        arguments = c_bytes(prefix, "prefix"), *rule_limits(age, max_bytes)
+        arguments = c_bytes(prefix, "prefix"), *_rare.keep.rule_limits(age, max_bytes)
         self._run(lambda: check(lib.strata_keep(self._handle, *arguments)))
 
     def remove_keep_rule(self, prefix: Bytes) -> None:
@@ -409,22 +413,23 @@ class Db(_core.Db, Reader):
         name = c_bytes(prefix, "prefix")
         self._run(lambda: check(lib.strata_remove_keep_rule(self._handle, name)))
 
-    def keep_rules(self) -> list[KeepRule]:
+    def keep_rules(self) -> list["KeepRule"]:
         """Returns the rules, in the order of their prefixes."""
-        return self._run(lambda: list_rules(self._handle))
+        return self._run(lambda: _rare.keep.list_rules(self._handle))
 
     def gaps(self, revision: int | Moment = 0, *, prefix: Bytes = b"", begin: Bytes | None = None,
-             end: Bytes | None = None) -> list[HistoryGap]:
+             end: Bytes | None = None) -> list["HistoryGap"]:
         """Returns the parts of a range that cannot be read at a revision or time; by default, at the first revision."""
         try:
             at = self._to_revision(revision, "revision")
         except errors.CompactedError:  # the time is before all history
             at = 0
-        return self._run(lambda: list_gaps(lib.strata_gaps, self._handle, at, prefix, begin, end))
+        return self._run(lambda: _rare.keep.list_gaps(lib.strata_gaps, self._handle, at, prefix, begin, end))
 
     def purge(self, key: Bytes | None = None, *, prefix: Bytes | None = None, keys: Iterable[Bytes] | None = None,
               prefixes: Iterable[Bytes] | None = None,
-              progress: Callable[[EraseProgress], object] | None = None, accept: Iterable[str] = ()) -> EraseResult:
+              progress: Callable[["EraseProgress"], object] | None = None,
+              accept: Iterable[str] = ()) -> "EraseResult":
         """Forgets the past versions of a key, a prefix, or up to 1,000 of them, and then works like erase_compacted().
 
         Current values and the history of other keys stay, but watches see a compaction. After an error, call it again.
@@ -432,7 +437,7 @@ class Db(_core.Db, Reader):
         not apply to the archive, to PostgreSQL, or to the kinds of Remnant in `accept`: "member", "files" and "log".
         An empty prefix is refused, except on a prefixed() Db.
         """
-        return purge(self._handle, key, prefix, keys, prefixes, progress, accept)
+        return _rare.erase.purge(self._handle, key, prefix, keys, prefixes, progress, accept)
 
     def purged_revision(self) -> int:
         """No purge has removed a later change. Without skip_gaps, changes() and diff() cannot continue before it."""
@@ -480,12 +485,12 @@ class Db(_core.Db, Reader):
         """Returns the free space in the database file to the file system."""
         interruptibly(lambda: check(lib.strata_shrink(self._handle)))
 
-    def erase_compacted(self, progress: Callable[[EraseProgress], object] | None = None) -> EraseResult:
+    def erase_compacted(self, progress: Callable[["EraseProgress"], object] | None = None) -> "EraseResult":
         """Removes compacted keys and values from all files, and returns what was out of reach.
 
         `progress` is called often, perhaps on another thread. If it raises an exception, so does this call.
         """
-        return erase(progress, lib.strata_erase_compacted, self._handle)
+        return _rare.erase.erase(progress, lib.strata_erase_compacted, self._handle)
 
     def refresh(self) -> None:
         """Moves a store that was opened with read_only=True to the writer's latest revision."""

@@ -4,16 +4,18 @@ import math
 import time
 from collections.abc import Callable, Generator
 from types import TracebackType
-from typing import Any, Generic, NoReturn, cast
+from typing import TYPE_CHECKING, Any, Generic, NoReturn, cast
 
-from . import _core, errors
+from . import _core, _rare, errors
 from ._blocking import SIGNAL_CHECK_SECONDS, T, gevent_event, gevent_hub
 from ._greenlets import await_watch
-from ._keep import HistoryGap, skipped_gaps
 from ._native import Self, Timeout, check, ffi, integer, lib, output, owned, to_seconds
 from ._resource import Resource
 from ._responses import to_changes, to_diffs
 from ._results import Change, KeyDiff
+
+if TYPE_CHECKING:
+    from ._keep import HistoryGap
 
 
 class _Cursor(Resource):
@@ -48,10 +50,10 @@ class Iterator(_core.Iterator, _Cursor):
     revision: int
     _owned = ffi.NULL  # _core creates the object, and owns its handle
 
-    def gaps(self) -> list[HistoryGap]:
+    def gaps(self) -> list["HistoryGap"]:
         """Returns the keys that skip_gaps leaves out, in up to 4,096 gaps. Call it after the loop, as gaps grow."""
         handle = ffi.cast("strata_iterator*", self._address())
-        return self._store._run(lambda: skipped_gaps(lib.strata_iterator_gaps, handle))
+        return self._store._run(lambda: _rare.keep.skipped_gaps(lib.strata_iterator_gaps, handle))
 
     def _dispatch(self, method: str, *arguments: object) -> object:
         call: Callable[..., object] = getattr(self, method)
@@ -66,7 +68,7 @@ class _Pages(_Cursor, Generic[T]):
     """Yields the items of the results that the C function `read` returns."""
 
     _list_gaps: Any  # a C function
-    _gaps: list[HistoryGap] | None = None
+    _gaps: list["HistoryGap"] | None = None
 
     def __init__(self, handle: Any, store: Resource, read: Any, convert: Callable[[Any], list[T]]) -> None:
         super().__init__(handle, store)
@@ -87,15 +89,15 @@ class _Pages(_Cursor, Generic[T]):
                 raise StopIteration
         return self._page.popleft()
 
-    def gaps(self) -> list[HistoryGap]:
+    def gaps(self) -> list["HistoryGap"]:
         """After the loop, returns the keys that skip_gaps has left out, in up to 4,096 gaps."""
         return self._finish() if self._gaps is None else self._gaps
 
-    def _finish(self) -> list[HistoryGap]:
+    def _finish(self) -> list["HistoryGap"]:
         """Keeps what is known only at the end, so that it outlasts close()."""
         if self._page:
             raise errors.FailedPreconditionError("read to the end before you ask for the page token or the gaps")
-        self._gaps = skipped_gaps(self._list_gaps, self._handle)
+        self._gaps = _rare.keep.skipped_gaps(self._list_gaps, self._handle)
         return self._gaps
 
     def close(self) -> None:
@@ -123,7 +125,7 @@ class Changes(_Pages[Change]):
             self._finish()
         return self._token or None
 
-    def _finish(self) -> list[HistoryGap]:
+    def _finish(self) -> list["HistoryGap"]:
         self._token = ffi.string(output("const char*", lib.strata_changes_page_token, self._handle)).decode()
         return super()._finish()
 

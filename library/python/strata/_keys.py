@@ -5,6 +5,11 @@ from typing import Any
 from . import _core
 from ._native import Bytes, c_bytes, c_bytes_list, c_string, ffi, to_int
 
+# The default of undo's key=. It is not None, so that a missing value cannot undo the whole store.
+ALL_KEYS: Any = object()
+# Likewise for revert's made_by= and user=: Change.by is None for a change without an author.
+ANYONE: Any = object()
+
 
 def select(key: Bytes | None, prefix: Bytes | None, begin: Bytes | None, end: Bytes | None) -> dict[str, Any]:
     """The fields `key` and `end` of a C request. One of the arguments is required."""

@@ -1,7 +1,6 @@
 """Locks and elections. The library queues for them, and renews their leases."""
 import contextlib
 import dataclasses
-import datetime
 import math
 from collections.abc import Generator
 from types import TracebackType
@@ -19,7 +18,6 @@ if TYPE_CHECKING:
     from ._db import Db
 
 Name = str | Bytes
-TTL = datetime.timedelta(seconds=10)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

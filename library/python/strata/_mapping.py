@@ -12,13 +12,14 @@ from . import _json, _lock_keys, errors
 from ._blocking import T
 from ._item_changes import ItemChange, ItemChanges
 from ._keep import HistoryGap
+from ._keys import ALL_KEYS, ANYONE
 from ._load import Chunk, batches, put_all
 from ._native import Self
 from ._operations import Compare, Put
 from ._results import Change, Record
 from ._times import Moment
 from ._transaction import ATTEMPTS, Transaction, transact
-from ._undo import ALL_KEYS, ANYONE, Confirm, RevertResult, UndoResult
+from ._undo import Confirm, RevertResult, UndoResult
 from ._units import Duration, Size, ttl_seconds
 from ._view import View
 

@@ -3,14 +3,16 @@ import datetime
 import functools
 import os
 from collections.abc import Iterable, Mapping
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
-from . import _log, errors
+from . import _log, _rare, errors
 from ._blocking import across_processes, directly, interruptibly
 from ._db import Db
-from ._member import Member
 from ._native import Path, c_string, ffi, integer, lib, owned
 from ._units import Duration, Size
+
+if TYPE_CHECKING:
+    from ._member import Member
 
 _DURATIONS = ("_timeout", "_interval", "_age", "_retention", "keepalive_time")  # how the options' names end
 
@@ -167,7 +169,7 @@ def member(path: Path, *,
            archive_interval: Duration | None = None,
            archive_s3_sse: Literal["AES256", "aws:kms", "aws:kms:dsse"] | None = None,
            archive_s3_sse_kms_key_id: str | None = None,
-           archive_retention: Duration | None = None) -> Member:
+           archive_retention: Duration | None = None) -> "Member":
     """Starts a cluster member in this process, with its data in the directory `path`.
 
     `peers` has the name and peer URL of every member, including this one. Does not wait for an election; see
@@ -176,7 +178,7 @@ def member(path: Path, *,
     options = dict(locals())
     del options["path"]
     options["peers"] = None if peers is None else _peer_list(peers)
-    return Member(_new_handle(lib.strata_member_start, c_string(path, "path"), options))
+    return _rare.member.Member(_new_handle(lib.strata_member_start, c_string(path, "path"), options))
 
 
 def connect(endpoints: str | Iterable[str], *,

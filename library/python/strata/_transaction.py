@@ -8,22 +8,22 @@ import types
 from collections.abc import Callable, Generator, Iterable
 from typing import TYPE_CHECKING, Protocol, SupportsIndex
 
-from . import _attempts, _core, errors
+from . import _attempts, _core, _rare, errors
 from ._blocking import T, gevent_hub, in_slices
 from ._identity import same_store
 from ._iterators import Iterator
-from ._keys import Scan
+from ._keys import ANYONE, Scan
 from ._native import Bytes, Self, address, c_bytes, check, ffi, lib, output, to_int
 from ._operations import Compare, to_flags
 from ._resource import Part
 from ._responses import many_records
 from ._results import Record
 from ._times import Moment
-from ._undo import ANYONE, Revert, RevertResult
 from ._units import Duration, Size
 
 if TYPE_CHECKING:
     from ._db import Db
+    from ._undo import RevertResult
 
 ATTEMPTS = 1000
 _COMMITTED, _WAITING = lib.STRATA_COMMITTED, lib.STRATA_WAITING
@@ -109,9 +109,10 @@ class Transaction(_core.Transaction, Part):
 
     def revert(self, revision: int | None = None, *, made_by: str = ANYONE, user: str = ANYONE,
                after: int | Moment = 0, until: int | Moment = 0, prefix: Bytes | None = None,
-               skip_conflicts: bool = False, dry_run: bool = False, max_bytes: Size = 0) -> RevertResult:
+               skip_conflicts: bool = False, dry_run: bool = False, max_bytes: Size = 0) -> "RevertResult":
         """Like Db.revert. After an error, the transaction has none of its writes."""
-        call = Revert(self._store, revision, made_by, user, after, until, prefix, skip_conflicts, dry_run, max_bytes)
+        call = _rare.undo.Revert(self._store, revision, made_by, user, after, until, prefix, skip_conflicts, dry_run,
+                                 max_bytes)
         outdated = ffi.new("int*")
         try:
             return self._atomically(

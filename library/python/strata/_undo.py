@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from . import errors
-from ._keys import Scan
+from ._keys import ANYONE, Scan
 from ._native import Bytes, c_bytes, ffi, from_c_bytes, lib, owned, to_int
 from ._operations import to_flags
 from ._times import Moment, is_moment, past_microseconds, to_span
@@ -16,11 +16,6 @@ if TYPE_CHECKING:
     from ._db import Db
 
 F = TypeVar("F", bound=Callable[..., Any])
-
-# The default of key=. It is not None, so that a missing value cannot undo the whole store.
-ALL_KEYS: Any = object()
-# Likewise for made_by= and user=: Change.by is None for a change without an author.
-ANYONE: Any = object()
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -10,6 +10,7 @@ from ._native import c_string, integer, lib, to_int
 Duration = float | datetime.timedelta | str  # seconds, or text such as "90s", "1h30m" or "7 days"
 Size = int | str  # bytes, or text such as "512MB" or "4GiB"
 
+LOCK_TTL = datetime.timedelta(seconds=10)  # the default of locks and elections
 _TTL_SECONDS_MAX = 100 * 365 * 24 * 3600
 
 

@@ -3,16 +3,19 @@ import abc
 import datetime
 import itertools
 from collections.abc import Callable, Generator, Iterable
+from typing import TYPE_CHECKING
 
-from . import _core
+from . import _core, _rare
 from ._iterators import Iterator
-from ._keep import HistoryGap, list_gaps
 from ._native import Bytes, c_bytes, check, ffi, lib
 from ._operations import SORT_FIELDS, SortField
 from ._resource import Part, Resource
 from ._responses import many_records
 from ._results import RangeResult, Record
 from ._times import from_microseconds
+
+if TYPE_CHECKING:
+    from ._keep import HistoryGap
 
 _DEADLINES_PER_CALL = 512
 
@@ -65,9 +68,9 @@ class View(_core.View, Reader, Part):
         """Like Db.get_many."""
         return many_records(self._run, lib.strata_view_get_many, self._handle, keys)
 
-    def gaps(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None) -> list[HistoryGap]:
+    def gaps(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None) -> list["HistoryGap"]:
         """Returns the keys of a range that a view with skip_gaps leaves out. Call it after the reads, as gaps grow."""
-        return self._run(lambda: list_gaps(lib.strata_view_gaps, self._handle, 0, prefix, begin, end))
+        return self._run(lambda: _rare.keep.list_gaps(lib.strata_view_gaps, self._handle, 0, prefix, begin, end))
 
     def _deadlines(self, records: Iterable[Record]) -> Generator[tuple[bytes, datetime.datetime], None, None]:
         keys = (record.key for record in records)

@@ -71,6 +71,19 @@ class ProcessTest(stores.Case):
                 time.sleep(0.01)
             """)
 
+    def test_a_short_program_imports_no_rare_feature(self) -> None:
+        self.run_script("""
+            import strata, tempfile
+            def loaded():
+                return {name for name in strata._rare.__all__ if "strata._" + name in sys.modules}
+            with tempfile.TemporaryDirectory() as folder, strata.open(folder) as db:
+                db.transact(lambda txn: txn.put(b"k", b"v"))
+                assert db.get(b"k") and list(db.iterator()) and not loaded(), loaded()
+            assert set(strata.__all__) <= set(dir(strata))
+            assert all(getattr(strata, name) for name in strata.__all__)
+            assert loaded() == set(strata._rare.__all__), loaded()
+        """)
+
     def test_a_closed_store_has_no_threads(self) -> None:
         self.run_script("""
             import strata, time
