@@ -32,6 +32,21 @@ class LmdbReader : public WalkingReader<LmdbReader> {
   }
   bool GetCopies() const override { return true; }
 
+  Status GetMany(std::span<const std::string_view> keys,
+                 const Visit& visit) override {
+    RETURN_IF_ERROR(Acquire());
+    int failure = 0;
+    for (const std::string_view key : keys) {
+      MDB_val name = ToVal(key);
+      MDB_val value = {};
+      const int result = mdb_get(txn_, table_, &name, &value);
+      if (result == 0) visit(key, FromVal(value));
+      if (result != 0 && result != MDB_NOTFOUND) failure = result;
+    }
+    Release();
+    return FromLmdb(failure);
+  }
+
   Status Walk(std::string_view from, bool reverse, uint64_t limit,
               const auto& visit) {
     RETURN_IF_ERROR(Acquire());

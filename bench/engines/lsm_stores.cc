@@ -128,6 +128,25 @@ class LsmReader : public WalkingReader<LsmReader<Api>> {
     return std::is_same_v<typename Api::Value, std::string>;
   }
 
+  Status GetMany(std::span<const std::string_view> keys,
+                 const StoreReader::Visit& visit) override {
+    if constexpr (std::is_same_v<Api, RocksDbApi>) {
+      const std::vector<rocksdb::Slice> names(keys.begin(), keys.end());
+      std::vector<rocksdb::PinnableSlice> values(keys.size());
+      std::vector<rocksdb::Status> results(keys.size());
+      db_->MultiGet(options_, db_->DefaultColumnFamily(), keys.size(),
+                    names.data(), values.data(), results.data());
+      for (size_t i = 0; i < keys.size(); ++i) {
+        if (results[i].IsNotFound()) continue;
+        RETURN_IF_ERROR(FromLsm(results[i]));
+        visit(keys[i], ViewOfSlice(values[i]));
+      }
+      return Status::Ok();
+    } else {
+      return StoreReader::GetMany(keys, visit);
+    }
+  }
+
   Status Walk(std::string_view from, bool reverse, uint64_t limit,
               const auto& visit) {
     const std::unique_ptr<typename Api::Cursor> at(db_->NewIterator(options_));

@@ -60,8 +60,13 @@ Status BatchLoader::Put(std::string_view key, std::string_view value,
 
 PreparedReads::PreparedReads(const StoredRecords* records, uint64_t calls,
                              uint64_t rows,
-                             const std::function<uint64_t(uint64_t)>& first)
-    : records_(records), rows_(rows), numbers_(calls), key_sizes_(calls) {
+                             const std::function<uint64_t(uint64_t)>& first,
+                             bool many)
+    : records_(records),
+      rows_(rows),
+      many_(many),
+      numbers_(calls),
+      key_sizes_(calls) {
   for (uint64_t i = 0; i < calls; ++i) {
     numbers_[i] = first(i);
     const std::string key = records->Key(numbers_[i]);
@@ -75,10 +80,19 @@ StatusOr<ReadCost> PreparedReads::Run(StoreReader* reader, Duration limit) {
   constexpr uint64_t kCallsPerClockRead = 32, kRowsOfLongCall = 100;
   const bool copied = reader->GetCopies();
   const char* at = keys_.data();
+  std::vector<std::string_view> group;
+  const StoreReader::Visit copy =
+      [this](std::string_view, std::string_view value) { sink_.Add(value); };
   ReadCost cost;
   const Clock::time_point start = Clock::now();
   for (const uint16_t size : key_sizes_) {
-    if (rows_ == kGet) {
+    if (many_) {
+      group.emplace_back(at, size);
+      if (group.size() == kManyKeys || cost.calls + 1 == key_sizes_.size()) {
+        RETURN_IF_ERROR(reader->GetMany(group, copy));
+        group.clear();
+      }
+    } else if (rows_ == kGet) {
       ASSIGN_OR_RETURN(const auto value, reader->Get({at, size}));
       const std::string_view bytes = value.value_or("");
       copied ? sink_.AddCopy(bytes) : sink_.Add(bytes);
@@ -87,10 +101,10 @@ StatusOr<ReadCost> PreparedReads::Run(StoreReader* reader, Duration limit) {
     }
     at += size;
     ++cost.calls;
-    if ((cost.calls % kCallsPerClockRead == 0 || rows_ >= kRowsOfLongCall) &&
-        Clock::now() - start > limit) {
-      break;
-    }
+    const bool looks = many_ ? group.empty()
+                             : cost.calls % kCallsPerClockRead == 0 ||
+                                   rows_ >= kRowsOfLongCall;
+    if (looks && Clock::now() - start > limit) break;
   }
   cost.seconds = Seconds(Clock::now() - start);
   ValueDigest written;

@@ -92,11 +92,14 @@ struct ReadCost {
 class PreparedReads {
  public:
   static constexpr uint64_t kGet = 0;
+  static constexpr size_t kManyKeys = 100;
 
-  // Call i reads `rows` records from number first(i) on, or is a get.
+  // Call i reads `rows` records from number first(i) on, or is a get. With
+  // `many`, kManyKeys gets at a time go to one StoreReader::GetMany.
   // REQUIRES: calls > 0
   PreparedReads(const StoredRecords* records, uint64_t calls, uint64_t rows,
-                const std::function<uint64_t(uint64_t)>& first);
+                const std::function<uint64_t(uint64_t)>& first,
+                bool many = false);
 
   // Leaves out the calls that remain after `limit`.
   StatusOr<ReadCost> Run(StoreReader* reader, Duration limit = Duration::max());
@@ -104,6 +107,7 @@ class PreparedReads {
  private:
   const StoredRecords* const records_;
   const uint64_t rows_;
+  const bool many_;
   std::vector<uint64_t> numbers_;
   // Contiguous, so that the clock does not count cache misses on the keys.
   std::string keys_;

@@ -16,7 +16,7 @@ namespace strata::bench {
 
 // A kind of read, and the size of one pass.
 struct ReadPass {
-  std::string kind = {};  // "get", "seek", "range" or "scan"
+  std::string kind = {};  // "get", "get-many", "seek", "range" or "scan"
   uint64_t calls = 1;
   uint64_t rows = PreparedReads::kGet;  // of each call
   Duration limit = Duration::max();
@@ -25,9 +25,9 @@ struct ReadPass {
   PreparedReads Prepare(const StoredRecords* records, uint64_t seed) const {
     const Permutation shuffled(records->size(), seed);
     const bool scans = kind == "scan";
-    return {
-        records, std::clamp<uint64_t>(calls, 1, records->size()), rows,
-        [&](uint64_t call) { return scans ? call * rows : shuffled(call); }};
+    return {records, std::clamp<uint64_t>(calls, 1, records->size()), rows,
+            [&](uint64_t call) { return scans ? call * rows : shuffled(call); },
+            kind == "get-many"};
   }
   // Results are for one seek, or else for one record.
   double Count(const ReadCost& cost) const {
@@ -42,7 +42,7 @@ constexpr int kReadPasses = 3;
 constexpr uint64_t kSeekRows = 10;
 constexpr uint64_t kDiskGets = 200;
 
-// The pass whose kind begins the row's name.
+// The first pass whose kind begins the row's name.
 ReadPass PassNamedBy(const std::string& row,
                      const std::vector<ReadPass>& passes) {
   const auto found = std::ranges::find_if(passes, [&row](const ReadPass& pass) {
@@ -126,6 +126,7 @@ Status RecordsReads::FromDisk(const std::string& row) {
   constexpr uint64_t kSeeks = 50, kRangeRows = 1000, kPartRows = 5000;
   const uint64_t parts = (records_.size() + kPartRows - 1) / kPartRows;
   const std::vector<ReadPass> passes = {
+      {"get-many", kDiskGets},
       {"get", kDiskGets},
       {"seek", kSeeks, kSeekRows},
       {"range", 1, kRangeRows},
@@ -185,7 +186,8 @@ Status RecordsReads::InChild(const std::string& state,
 }
 
 ReadPass RecordsReads::PassOf(const std::string& row, uint64_t seeks) const {
-  return PassNamedBy(row, {{"get", records_.size()},
+  return PassNamedBy(row, {{"get-many", records_.size()},
+                           {"get", records_.size()},
                            {"seek", seeks, kSeekRows},
                            {"scan", 1, records_.size()}});
 }

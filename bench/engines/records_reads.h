@@ -15,7 +15,8 @@ struct ReadPass;
 
 // Measures rows of reads on the loaded store, and records them in the runner.
 // Only child processes open the store. Where a method serves several kinds of
-// read, the row's name begins with the kind: "get", "seek", "range" or "scan".
+// read, the row's name begins with the kind: "get", "get-many", "seek",
+// "range" or "scan".
 // REQUIRES: this process has no other thread
 class RecordsReads {
  public:

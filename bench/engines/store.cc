@@ -4,6 +4,15 @@
 
 namespace strata::bench {
 
+Status StoreReader::GetMany(std::span<const std::string_view> keys,
+                            const Visit& visit) {
+  for (const std::string_view key : keys) {
+    ASSIGN_OR_RETURN(const auto value, Get(key));
+    if (value.has_value()) visit(key, *value);
+  }
+  return Status::Ok();
+}
+
 Status Store::LoadSorted(uint64_t count, const SortedPuts& put_at) {
   constexpr uint64_t kBatch = 1000;
   std::vector<std::string> keys(kBatch);

@@ -65,6 +65,10 @@ class StoreReader {
   // Returns nullopt for a missing key. The value is valid until the next call.
   virtual StatusOr<std::optional<std::string_view>> Get(
       std::string_view key) = 0;
+  // Visits those of the keys that exist, in any order, through the store's
+  // quickest way to read them all. By default that is one Get after another.
+  virtual Status GetMany(std::span<const std::string_view> keys,
+                         const Visit& visit);
   // Whether Get returns the reader's own copy, and not the store's memory.
   virtual bool GetCopies() const { return false; }
   // Visits up to `limit` keys from `from` on, in ascending order, or with

@@ -92,6 +92,15 @@ class StrataDbReader : public WalkingReader<StrataDbReader> {
     return std::optional((*record_)->value);
   }
 
+  Status GetMany(std::span<const std::string_view> keys,
+                 const Visit& visit) override {
+    ASSIGN_OR_RETURN(const FoundRecords found, db_->GetMany(keys, revision_));
+    for (const auto& record : found) {
+      if (record.has_value()) visit((*record)->key, (*record)->value);
+    }
+    return Status::Ok();
+  }
+
   Status Walk(std::string_view from, bool reverse, uint64_t limit,
               const auto& visit) {
     Iterator at = db_->NewIterator({.revision = revision_});
