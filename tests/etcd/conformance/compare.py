@@ -59,7 +59,10 @@ class Process:
         """The next `count` lines, waited for; with None all there are."""
         deadline = time.monotonic() + PATIENCE_S
         while True:
-            lines = normalise.text(self.path.read_bytes(), self.endpoint).splitlines()[self.shown:]
+            printed = self.path.read_bytes()
+            if count is not None:  # the last line may be half written
+                printed = printed[:printed.rfind(b"\n") + 1]
+            lines = normalise.text(printed, self.endpoint).splitlines()[self.shown:]
             if count is None or len(lines) >= count:
                 break
             if time.monotonic() > deadline:
