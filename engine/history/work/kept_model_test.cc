@@ -293,7 +293,11 @@ TEST_F(KeptTest, WorkOfManyCommitsSurvivesPowerLosses) {
 
 // 1.4.0 would list a revision twice if it found a part of it in the journal.
 TEST_F(KeptTest, TheJournalTakesALargeRevisionInOneCommitOfManyParts) {
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+  constexpr uint32_t kKeys = 10'000;  // three parts
+#else
   constexpr uint32_t kKeys = 140'000;  // more than the work of one commit
+#endif
   for (uint32_t i = 0; i < kKeys; ++i) Put("a/" + std::to_string(i));
   Compact(now());
   Set("a");
