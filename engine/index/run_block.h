@@ -90,7 +90,7 @@ class BlockReader {
     record->older = (flags & run_format::kHasOlder) != 0 ? TakeVarint(&at) : 0;
     record->older_at = older_at_;
     older_at_ += record->older * sizeof(run_format::OlderChange);
-    // Not copied from key_: the CPU would wait for the stores to that.
+    // A local, because the CPU stalls if it reads key_ right after writing it.
     std::string_view key;
     if (!TakeKey(flags, &at, &key)) [[unlikely]]
       return false;

@@ -263,8 +263,8 @@ class NodeDb : public StoreDb<NodeDb>, public api::LocalStore {
   template <typename Result>
   StatusOr<Result> WriteFor(etcdserverpb::InternalRaftRequest* request,
                             const node::WriteTerms& terms = {});
-  // Commits a request that GuardedWriteOf accepts as a transaction does. Empty,
-  // without any effect, if the request has to be proposed.
+  // Runs a Txn of the shape that GuardedWriteOf accepts through TryCommit.
+  // Returns nullopt, and has no effect, if the Txn has to be proposed.
   StatusOr<std::optional<TxnResult>> TryGuardedWrite(const TxnRequest& request);
   // Overwrites `proposal` with `txn`, and checks it.
   Status Encode(const TxnRequest& txn,

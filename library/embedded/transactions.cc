@@ -139,7 +139,7 @@ StatusOr<std::optional<TxnResult>> NodeDb::TryGuardedWrite(
     result = ResultOfGuardedWrite(*op, *written);
   } else if (request.failure.empty() && keyspace_->written() == before &&
              !expirer_->IsBehind() && node_->alarms().empty()) {
-    // So it is this revision at which a compare is false.
+    // Nothing was written meanwhile, so a compare is false at `before`.
     RETURN_IF_ERROR(AwaitDurable(before));
     result = {.revision = before, .succeeded = false, .responses = {}};
   }

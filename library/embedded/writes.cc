@@ -358,7 +358,8 @@ Status NodeDb::Encode(const TxnRequest& txn,
 StatusOr<TxnResult> NodeDb::Txn(const TxnRequest& request) {
   const Call call(calls());
   if (call.refused()) return StoreClosedError();
-  // A view waits for all overdue keys, and with local_reads it may be stale.
+  // RunGets reads a view. Unlike a Txn, a view waits for all overdue keys, may
+  // be stale with local_reads, and ignores alarms.
   if (OnlyGets(request, options_.max_txn_ops) && !expirer_->IsBehind() &&
       !(replicated_ && options_.local_reads) && node_->alarms().empty()) {
     return RunGets(*this, request);

@@ -477,7 +477,7 @@ StatusOr<std::optional<int64_t>> SharedDb::TryAdd(const Addition& addition) {
 }
 
 StatusOr<TxnResult> SharedDb::Txn(const TxnRequest& request) {
-  // A view waits for all overdue keys.
+  // RunGets reads a view, which unlike a Txn waits for all overdue keys.
   if (OnlyGets(request, options_.max_txn_ops) && !IsExpiryBehind())
     return RunGets(*this, request);
   RETURN_IF_ERROR(CheckTxnShape(request));

@@ -41,8 +41,8 @@ struct Outline {
 // Fails as DecodeCommand does, and overwrites *outline.
 Status DecodeOutline(const raft::Entry& entry, Outline* outline);
 Status DecodeOutline(raft::Entry&& entry, Outline* outline) = delete;
-// Whether the entry is a put, a delete or a transaction. It is not decoded, so
-// this takes a fraction of the time. A start skips those that are stored.
+// Whether the entry is a put, a delete or a transaction. This is much quicker
+// than decoding the entry, so a start skips such entries that are applied.
 bool WritesOnlyKeys(const raft::Entry& entry);
 
 // The message that an entry stores for `request`. A v2 request is logged bare,

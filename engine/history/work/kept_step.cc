@@ -310,7 +310,7 @@ void KeptStep::LoseVersions(std::string_view key, Revision from,
 }
 
 // The stored position is a revision, so one commit takes all of a large one.
-// That is read and compressed in parts, which Run and Continue return.
+// Such a revision is read in parts, which Run and Continue return in turn.
 StatusOr<bool> KeptStep::SaveJournal() {
   std::vector<keep::JournalEntry> entries;
   Arena keys;

@@ -178,7 +178,8 @@ class KeptStep {
   std::span<const keep::Sweep> sweeps_;
   bool worked_ = false;
   Revision target_;
-  uint32_t next_sub_ = 0;  // in at_.journal_from
+  // The next change to list of the revision at_.journal_from.
+  uint32_t next_sub_ = 0;
 };
 
 }  // namespace strata::engine
